@@ -8,7 +8,7 @@ const ORDER = {
   '': 'protocol < src < json, sim < web < cli < test < tools',
   'protocol/':
     'base < zre < zmtp, channels, feeds, files, leaders, log, services, status < devices < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
-  'src/': 'errors.ts + base + host < node < libraries < index.ts',
+  'src/': 'errors.ts + base + host < node < libraries < create.ts < index.ts',
   'src/host/': 'host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
     'reporting < lifecycle < security < transport < discovery < channels < log, values < status < *.ts + devices < collector, pairing, prometheus',
@@ -25,7 +25,7 @@ const SOCKETS = 'src/libraries/zeromq/sockets/'
 /** All libraries except `devices`, which needs more of a node than the kit has, and `zeromq`, which needs no node. */
 const WITH_KIT = 'src/libraries/(?!devices/|zeromq/)'
 /** These give a node the real machine, or need Node.js. */
-const REAL = `src/index.ts src/host/system/ json/ ${ZEROMQ} ${LIBRARY_ENTRIES}`
+const REAL = `src/index.ts src/create.ts src/host/system/ json/ ${ZEROMQ} ${LIBRARY_ENTRIES}`
 
 /** Gives the entries to programs that are files, with a simulated machine in place of the real one (docs/adr/0029). */
 const PROGRAM_ENTRIES = 'sim/scenarios/files/lyre-entry-points.ts'
@@ -61,7 +61,7 @@ const IMPORTED_ONLY_BY = {
   'protocol/index.ts': 'sim/ web/',
   'src/host/disk/': 'src/host/system/ sim/',
   [SOCKETS]: `${ZEROMQ} sim/`,
-  'src/host/system/': `src/index.ts ${ZEROMQ} ${LIBRARY_ENTRIES} web/server/ ${PROGRAM_ENTRIES}`,
+  'src/host/system/': `src/index.ts src/create.ts ${ZEROMQ} ${LIBRARY_ENTRIES} web/server/ ${PROGRAM_ENTRIES}`,
 }
 
 /** The packages that a folder may import. Other folders of the source import none. docs/adr/0001 has the reasons. */

@@ -1,19 +1,18 @@
 // The exports of the package `lyre`, on the network of this machine.
 
 import type { LogFields, LogLevel } from '../protocol/log/log.ts'
-import { warnOfUnknownOptions } from './base/unknown-options.ts'
+import { refuseUnknownOptions, warnOfUnknownOptions } from './base/unknown-options.ts'
+import { createLyre } from './create.ts'
 import { UsageError } from './errors.ts'
 import type { Disk } from './host/host.ts'
 import { systemHost } from './host/system/index.ts'
 import { LineStream } from './host/system/line-stream.ts'
-import { startAsProgram } from './host/system/signal-handling.ts'
 import { userKeyFile, userVariables } from './host/system/user-key-path.ts'
-import { Collector, type CollectorOptions } from './node/collector/collector.ts'
-import { withVariables } from './node/environment-options.ts'
+import { Collector, type CollectorOptions, checkLevel } from './node/collector/collector.ts'
+import { LogWatch } from './node/collector/log-watch.ts'
 import { readVariable } from './node/flag-options.ts'
 import { type LogStream, logSink } from './node/log/stream.ts'
-import { Lyre } from './node/lyre.ts'
-import type { LyreOptions } from './node/options.ts'
+import type { Lyre } from './node/lyre.ts'
 import {
   openPairingAt,
   type Pairing,
@@ -21,8 +20,7 @@ import {
   type PairWithOptions,
   pairAt,
 } from './node/pairing/pairing.ts'
-import { listen } from './node/reporting/library-listeners.ts'
-import { findKey, placeOf, readKeyFile, writeKeyFile } from './node/security/key-file.ts'
+import { findKey, placeOf, writeKeyFile } from './node/security/key-file.ts'
 import {
   copyOfKey,
   drawNetworkKey,
@@ -76,6 +74,7 @@ export type { Content } from './base/message-content.ts'
 export type { NodeClock } from './base/node-clock.ts'
 export { hideSecrets } from './base/secret-redaction.ts'
 export type { SchemaInput, SchemaOutput } from './base/standard-schema.ts'
+export { createLyre, readNetworkKey, startLyre } from './create.ts'
 export {
   LyreError,
   NetworkError,
@@ -105,7 +104,7 @@ export type {
   Withdrawal,
 } from './node/channels/channel.ts'
 export type { CollectorEvents, CollectorOptions } from './node/collector/collector.ts'
-export { LogWatch, type LogWatchEvents, watchLogs } from './node/collector/log-watch.ts'
+export { LogWatch, type LogWatchEvents } from './node/collector/log-watch.ts'
 export type {
   BeaconCounts,
   BeaconDiagnostics,
@@ -209,35 +208,6 @@ export type { Collector, Lyre }
 /** The files of this machine. A node has them as `lyre.disk`, which is virtual in a simulation. */
 export const disk: Disk = systemHost.disk
 
-/**
- * Creates a node. It does nothing on the network until you call start().
- * @throws UsageError if an option is wrong.
- */
-export function createLyre(options: LyreOptions = {}): Lyre {
-  return new Lyre(options, systemHost)
-}
-
-/**
- * Creates and starts the node of a program. Unlike createLyre(), it behaves as the command `lyre` does:
- * - Variables such as `LYRE_NAME`, `LYRE_INTERFACE`, `LYRE_PORT`, `LYRE_STATE` and `LYRE_KEY_FILE` replace the options.
- * - Without a key in either, it uses that of `lyre secure` if there is one. With `LYRE_OPEN=1`, only the option gives a key.
- * - It prints warnings to standard error, unless the program has a handler for `warning`.
- * - SIGINT, SIGTERM and SIGHUP stop the node. The process then ends, after two more seconds at the latest. If the stop takes
- *   more than a second, another signal ends the process at once.
- *
- * Add handlers before the next `await`, so that they get all events after the first `start`.
- * @throws UsageError if an option or a variable is wrong; the errors of start().
- */
-export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
-  const userKey = () => {
-    const file = userKeyFile()
-    return file === undefined ? undefined : readNetworkKey(file)
-  }
-  const lyre = createLyre(withVariables(options, userVariables, userKey))
-  await startAsProgram(lyre, (type, listener) => listen(lyre, type, listener))
-  return lyre
-}
-
 /** Generates the key for a new sealed (encrypted) network. All its nodes need the same key: `createLyre({ networkKey })`. */
 export async function createNetworkKey(): Promise<NetworkKey> {
   return drawNetworkKey(await systemHost.ciphers())
@@ -272,6 +242,20 @@ export function createCollector(options: CollectorOptions = {}): Collector {
 }
 
 /**
+ * Gets the latest records of all nodes that log, including this one, and then each new one. It saves nothing, so nodes still keep their
+ * unsaved records for a collector. Zyre nodes and older versions of Lyre send their logs only to createCollector().
+ * @param options `level`: this level and more severe ones. Default: `info`.
+ * @throws UsageError if an option is wrong, or the node is in too many groups.
+ */
+export function watchLogs(
+  lyre: Lyre,
+  options: { readonly level?: LogLevel | undefined } = {},
+): LogWatch {
+  refuseUnknownOptions('watchLogs()', options, { level: true })
+  return new LogWatch(lyre, checkLevel(options.level ?? 'info'))
+}
+
+/**
  * Sends the lines of a JSON logger to `lyre.log()`: `pino(logStream(lyre))`. The level, under a key such as `level` or `severity`,
  * and `msg` or `message` become the level and the text; all other keys except the logger's timestamp in `time` become fields. A line with
  * an unknown level keeps it as a field. A line that is not a JSON object becomes a text. Writing never throws.
@@ -296,15 +280,6 @@ export function savedNetworkKey(): NetworkKey {
   const given = readVariable(userVariables, 'LYRE_KEY_FILE') ?? userKeyFile()
   if (given !== undefined) return findKey(systemHost, given)
   throw new UsageError('this user has no home folder: name the file of the key in LYRE_KEY_FILE')
-}
-
-/**
- * Reads a key file, or CZMQ's pair of files. If the time of a former key is over, it is removed from the file.
- * @returns undefined if the file is absent.
- * @throws UsageError if it has no key or cannot be reached, as behind a link that leads nowhere.
- */
-export function readNetworkKey(path: string): NetworkKey | undefined {
-  return readKeyFile(systemHost, path)
 }
 
 /** Saves a key as savePrivateFile() does. @throws UsageError if the file cannot be written. */

@@ -1,8 +1,9 @@
 # shellcheck shell=bash disable=SC2154
-# Types, the linter, the report and the reference of the API, and the workflow with the scripts that it calls.
+# Types, the linter, the report of the API, the site with its links, and the workflow with the scripts that it calls.
 
 on_newest plain 300 npm run check
 on_newest meanwhile plain 1200 npm run api -- --check
+npm_packages tools/site
 on_newest meanwhile plain 1200 npm run docs
 
 if command -v micromamba >/dev/null; then

@@ -40,6 +40,8 @@ export interface NodeStatus {
   readonly peerCount: number
   /** Its wall clock, in milliseconds since 1970. Earlier versions send none. */
   readonly wallMs?: number
+  /** The version of its Lyre. Release 0.4 sends none. */
+  readonly lyreVersion?: string
   /** The worst first. */
   readonly problems: readonly Problem[]
   /** How many more problems it has. */
@@ -88,7 +90,9 @@ export function decodeStatus(bytes: Uint8Array): NodeStatus {
   if (excess !== undefined || bytes.length > STATUS_BYTES_MAX) {
     throw new WireError('status.md 3.1', `a status has ${excess ?? `${bytes.length} bytes`}`)
   }
-  const { uptimeMs, version, peerCount, wallMs, problems, omittedCount } = Object(parse(bytes))
+  const { uptimeMs, version, peerCount, wallMs, lyreVersion, problems, omittedCount } = Object(
+    parse(bytes),
+  )
   if (![uptimeMs, peerCount, omittedCount].every(isCount) || !Array.isArray(problems)) {
     throw new WireError('status.md 3.2', 'a status lacks a field')
   }
@@ -98,6 +102,9 @@ export function decodeStatus(bytes: Uint8Array): NodeStatus {
     version: typeof version === 'string' ? cut(version, PROBLEM_WORD_BYTES_MAX) : null,
     peerCount,
     ...(Number.isSafeInteger(wallMs) && { wallMs }),
+    ...(typeof lyreVersion === 'string' && {
+      lyreVersion: cut(lyreVersion, PROBLEM_WORD_BYTES_MAX),
+    }),
     problems: known,
     omittedCount: omittedCount + problems.length - known.length,
   }

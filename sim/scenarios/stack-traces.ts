@@ -13,7 +13,6 @@ const BUILT_IN_NAME = /^(Aggregate|Eval|Range|Reference|Syntax|Type|URI)?Error$/
 const OWN = ((): readonly string[] => {
   const path = placeOf(framesOf(new Error().stack)[0] ?? '').replaceAll('\\', '/')
   const [, build] = /^(.*\/dist\/)(?:[^/]+\/){0,2}[^/]+$/.exec(path) ?? []
-  // With source maps, the frames of a build name its sources.
   const [, root = build?.slice(0, -'dist/'.length)] =
     /^(.*\/)sim\/scenarios\/[^/]+$/.exec(path) ?? []
   return root === undefined ? [] : ['protocol', 'src', 'sim', 'dist'].map((one) => `${root}${one}/`)

@@ -1,7 +1,8 @@
 /** The files of the package, its dependencies, and the reports of package linters. */
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path/posix'
+import { build } from 'esbuild'
 import t from 'tap'
 import { checkLinks } from '../support/tidy.ts'
 import { createProject, pack, ROOT, runProgram, TIMEOUT_MS, tool } from './project.ts'
@@ -13,13 +14,11 @@ const ALLOWED = [
   /^(package\.json|README\.md|CHANGELOG\.md|SECURITY\.md|LICENSE)$/,
   /^docs\/(recording\.svg|page\.png)$/,
   /^(docs\/(guide|reference)|protocol\/[a-z]+)\/[a-z0-9-]+\.md$/,
-  /^cli\/subcommands\/chat\/(earlier|status)\.md$/,
-  /^docs\/guide\/README\.md$/,
+  /^docs\/(guide|reference)\/README\.md$/,
   /^docs\/monitoring\/[a-z]+\.(json|yml)$/,
   /^examples\/[a-z-]+\.(ts|html)$/,
   /^examples\/greenhouse\/[a-z.-]+\.(ts|json)$/,
-  /^(cli|json|protocol|sim|src|web\/(client|server|shared))\/([a-z]+\/|v5-compat\/){0,4}[a-z-]+(\.d)?\.ts$/,
-  /^dist\/(chunks|json|src|protocol|sim|web)\/([a-z]+\/|v5-compat\/){0,4}[a-z\d-]+\.(m?js|d\.m?ts)(\.map)?$/,
+  /^dist\/(chunks|types|src|protocol|sim|web)\/([a-z]+\/|v5-compat\/){0,4}[a-z\d-]+\.((bundler\.)?m?js|d\.m?ts)$/,
   /^dist\/(package\.json|licences\.txt)$/,
 ]
 
@@ -53,20 +52,27 @@ t.test('the package has only files for users', async (t) => {
   }
 })
 
-t.test('each source of a map is in the package or in the map', async (t) => {
-  const files = packed
-    .filter((path) => path.endsWith('.map'))
-    .flatMap((path) => {
-      const { sources, sourcesContent } = JSON.parse(read(path))
-      return sources.flatMap((source, index) =>
-        sourcesContent?.[index] ? [] : join(path, '..', source),
-      )
-    })
-  t.ok(files.includes('src/node/lyre.ts'))
-  t.same(
-    files.filter((path) => !packed.includes(path)),
-    [],
-  )
+t.test('with its dependencies, it has at most 8 MB and 500 files', async (t) => {
+  const sizes = files(modules).map((path) => statSync(join(modules, path)).size)
+  const bytes = sizes.reduce((sum, size) => sum + size)
+  t.ok(bytes <= 8_000_000 && sizes.length <= 500, `${bytes} bytes in ${sizes.length} files`)
+})
+
+t.test('the declarations have the comments that editors show', async (t) => {
+  const declarations = packed.filter((path) => path.endsWith('.d.ts')).map(read)
+  t.match(declarations.join(''), /Creates and starts the node of a program[^/]*\/\n.*startLyre\(/)
+})
+
+t.test('a bundle has the pairing and the collector only if its program uses them', async (t) => {
+  const partsOf = async (names) => {
+    const contents = `export { ${names} } from 'lyre'`
+    const options = { bundle: true, platform: 'node', format: 'esm', write: false } as const
+    const [{ text }] = (await build({ ...options, stdin: { contents, resolveDir: project } }))
+      .outputFiles
+    return ['function pairAt(', 'function createCollector('].map((part) => text.includes(part))
+  }
+  t.same(await partsOf('startLyre, text'), [false, false])
+  t.same(await partsOf('pairWith, createCollector'), [true, true])
 })
 
 t.test('inlined packages have their licences', async (t) => {
@@ -75,16 +81,12 @@ t.test('inlined packages have their licences', async (t) => {
 })
 
 t.test(
-  'a stack trace has the names of the code, and with source maps its TypeScript',
+  'a stack trace has the names of the code, and leads to a line that can be read',
   async (t) => {
-    const stackOf = async (isMapped) => {
-      // tap turns source maps on in all processes that it starts.
-      const program = `process.setSourceMapsEnabled(${isMapped}); require('lyre').createLyre({ beaconPort: -1 })`
-      return (await runProgram(project, process.execPath, ['-e', program])).stderr
-    }
-    t.match(await stackOf(false), /at new Lyre \(.*src-node\.js:\d+/)
-    const [, line] = /at new Lyre \(.*src.node.lyre\.ts:(\d+)/.exec(await stackOf(true))
-    t.match(read('src/node/lyre.ts').split('\n')[line - 1], 'resolveOptions(')
+    const program = "require('lyre').createLyre({ beaconPort: -1 })"
+    const { stderr } = await runProgram(project, process.execPath, ['-e', program])
+    const [, line] = /at new Lyre \(.*src-node\.js:(\d+)/.exec(stderr)
+    t.match(read('dist/src/src-node.js').split('\n')[line - 1], /^.{0,60}resolveOptions\(.{0,80}$/)
   },
 )
 

@@ -20,12 +20,15 @@ function pagesIn(text: string): string[] {
   return text.match(/(?<=^\|.*[(/])[a-z-]+\.md(?=\))/gm) ?? []
 }
 
-t.test('both tables of contents have each page of the guide, in the same order', async (t) => {
-  const listed = pagesIn(read('docs/guide/README.md'))
-  const pages = readdirSync(new URL('docs/guide', ROOT)).filter((name) => name !== 'README.md')
-  t.same(listed.toSorted(), pages.toSorted())
-  t.same(pagesIn(sectionOf(read('README.md'), 'Guide')), listed)
-})
+t.test(
+  'the table of contents of each folder has all its pages, for the menu of the site',
+  async (t) => {
+    for (const folder of ['docs/guide', 'docs/reference']) {
+      const pages = readdirSync(new URL(folder, ROOT)).filter((name) => name !== 'README.md')
+      t.same(pagesIn(read(`${folder}/README.md`)).toSorted(), pages.toSorted(), folder)
+    }
+  },
+)
 
 t.test('the guide links to each reference page', async (t) => {
   const guide = pagesOf('docs/guide').map(read).join('\n')
@@ -42,6 +45,13 @@ t.test('the page about the chat has each command as /help shows it', async (t) =
     usages.filter((usage) => !page.includes(`\`${usage.replace('[NAME] ', 'NAME ')}\``)),
     [],
   )
+})
+
+t.test('the changelog and the commands that install Lyre name its version', async (t) => {
+  const { version } = JSON.parse(read('package.json'))
+  t.match(read('CHANGELOG.md'), `\n## ${version} `)
+  for (const path of ['README.md', 'docs/guide/getting-started.md'])
+    t.same([...new Set(read(path).match(/lyre-[\d.]+tgz/g))], [`lyre-${version}.tgz`], path)
 })
 
 t.test('each figure of the README stands on the page that it links to', async (t) => {

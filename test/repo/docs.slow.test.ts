@@ -14,6 +14,7 @@ import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
 import ts from 'typescript'
 import { EVENT_TYPES } from '../../src/node/reporting/events.ts'
+import { generatedPages } from '../../tools/docs/tables.ts'
 import { MANUAL } from '../support/manual.ts'
 import { freePort } from '../support/nodes.ts'
 
@@ -177,7 +178,7 @@ for (const program of programs.filter((program) => promisesOf(program).length > 
 }
 
 t.test('the page about the API has each method, option, event and error', async (t) => {
-  const page = read('docs/guide/api.md')
+  const page = read('docs/reference/api.md')
   const methods = membersOf('src/node/lyre.ts', 'Lyre').filter((name) => name !== 'constructor')
   const errors = read('src/errors.ts').matchAll(/export class (\w+)/g)
   const named = [...methods, ...EVENT_TYPES, ...Array.from(errors, ([, name = '']) => name)]
@@ -198,13 +199,15 @@ t.test('the page about the API has each method, option, event and error', async 
   )
 })
 
-t.test('the page about troubleshooting has each code', async (t) => {
-  const page = read('docs/reference/troubleshooting.md')
+t.test('the generated pages are current; if not, run: npm run tables', async (t) => {
+  for (const [path, text] of await generatedPages()) t.equal(read(path), text, path)
+})
+
+t.test('the table of codes has each code', async (t) => {
+  const page = read('docs/reference/codes.md')
   const [, union = ''] =
     /type FindingCode =(.*?)\n\n/s.exec(read('src/node/reporting/finding.ts')) ?? []
   const lines = read('cli/subcommands/doctor/diagnosis.ts').match(/\bcode: .*'/g) ?? []
-  const [, warnings = ''] =
-    /readonly code:(.*?)\/\*\*/s.exec(read('src/node/reporting/events.ts')) ?? []
   const raised = readdirSync(`${ROOT}/src`, { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.ts'))
     .flatMap(
@@ -216,15 +219,14 @@ t.test('the page about troubleshooting has each code', async (t) => {
   // A finding in one line also contains its severity.
   const severities = ['problem', 'warning', 'note', 'ok']
   const codes = Array.from(
-    `${union}${lines}${warnings}${raised}`.matchAll(/'([a-z-]+)'/g),
+    `${union}${lines}${raised}`.matchAll(/'([a-z-]+)'/g),
     ([, code = '']) => code,
   )
   t.ok(codes.length > 40, 'there is something to look for')
-  const rows = page.slice(page.indexOf('## All codes'))
   t.same(
     codes.filter(
       (code) =>
-        !severities.includes(code) && !new RegExp(`^\\| .*\`${code}\`.* \\|`, 'm').test(rows),
+        !severities.includes(code) && !new RegExp(`^\\| .*\`${code}\`.* \\|`, 'm').test(page),
     ),
     [],
   )
@@ -232,7 +234,7 @@ t.test('the page about troubleshooting has each code', async (t) => {
 
 t.test('the page about the API has the defaults of the code', async (t) => {
   const source = read('src/node/settings.ts')
-  const rows = [...read('docs/guide/api.md').matchAll(/^\| `(\w+)` \| ([\d,]+) \|/gm)]
+  const rows = [...read('docs/reference/api.md').matchAll(/^\| `(\w+)` \| ([\d,]+) \|/gm)]
   t.ok(rows.length > 15)
   for (const [, name = '', shown = ''] of rows) {
     const value = new RegExp(

@@ -4,6 +4,8 @@
 import { posix, resolve, sep } from 'node:path'
 
 const ENTRY = 'src/index.ts'
+/** What the smallest program needs. */
+const CREATE = 'src/create.ts'
 
 /** Sockets, their CURVE and `lyre --help` must not load a node. So the modules that they share with it have chunks of their own. */
 const WITHOUT_NODE = {
@@ -52,6 +54,10 @@ export function nodeChunks() {
     }),
     // A part imports from the node that loads it. That is no cycle at run time, because the node has been loaded by then.
     onLog: (_, { code }) => code !== 'CIRCULAR_CHUNK',
+    generateBundle(_, bundle) {
+      const source = forBundlers(bundle['src/index.js'])
+      this.emitFile({ type: 'asset', fileName: 'src/index.bundler.mjs', source })
+    },
     renderChunk(code, chunk, _, { chunks }) {
       if (!isOfNode(chunk) && chunk.facadeModuleId !== resolve(ENTRY)) return null
       const defer = (line, name, call, path) => {
@@ -72,6 +78,22 @@ export function nodeChunks() {
   }
 }
 
+/**
+ * The main entry for bundlers, which take a CommonJS file whole or not at all. It hands on each export from the file that defines it, so
+ * the bundle of a sensor has no pairing and no collector.
+ */
+function forBundlers({ code, exports }) {
+  const lines = exports.map((name) => {
+    const [, owner, inner] =
+      RegExp(`^exports\\.${name} = ([\\w$]+)\\.([\\w$]+);$`, 'm').exec(code) ?? []
+    const [, path] = RegExp(`^const ${owner} = require\\('(.+)'\\);$`, 'm').exec(code) ?? []
+    return path === undefined
+      ? `export { ${name} } from './index.js'\n`
+      : `export { ${inner} as ${name} } from '${path}'\n`
+  })
+  return lines.join('')
+}
+
 /** `lyre/protocol` must not load the layers above it. */
 function layerOf(id) {
   return id.startsWith(resolve('protocol') + sep) ? 'protocol' : 'src'
@@ -88,7 +110,16 @@ function partsOf(context) {
   const roots = Object.values(ON_DEMAND).flat()
   for (const [part, paths] of Object.entries(WITHOUT_NODE))
     take(part, importsOf(context, paths, []))
-  take('node', importsOf(context, [ENTRY], roots))
+  // What only the entry imports stays in its file, which bundlers can leave out. The rest would need further files at each start.
+  const otherEntries = [...context.getModuleIds()].filter((id) => {
+    const { isEntry, dynamicImporters } = context.getModuleInfo(id)
+    return id.endsWith('.ts') && id !== resolve(ENTRY) && (isEntry || dynamicImporters.length > 0)
+  })
+  const ofOthers = importsOf(context, [CREATE, ...otherEntries, ...roots], [ENTRY])
+  take(
+    'node',
+    [...importsOf(context, [ENTRY], roots)].filter((id) => ofOthers.has(id)),
+  )
   for (const [part, paths] of Object.entries(ON_DEMAND)) {
     take(part, importsOf(context, paths, roots))
   }

@@ -31,8 +31,8 @@ function tableOf(heads: readonly string[], rows: readonly (readonly string[])[])
 }
 
 async function flagsPage(): Promise<string> {
-  const surroundings = { output: new PassThrough(), variables: {} }
-  const call = { surroundings, exitCode: 0 } as unknown as Call
+  const io = { output: new PassThrough(), variables: {} }
+  const call = { io, exitCode: 0 } as unknown as Call
   // For the completion, the command loads the flags of all subcommands.
   const program = await createProgram(['completion'], call, () => {})
   const help = program.createHelp()

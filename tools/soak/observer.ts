@@ -1,5 +1,5 @@
 /**
- * Checks all events of one node by the rules of docs/guide/api.md: their order in a contact, and
+ * Checks all events of one node by the rules of docs/reference/api.md: their order in a contact, and
  * that content comes once, in order and without gaps. It numbers the messages of its own node, so that others can check them.
  */
 

@@ -47,7 +47,7 @@ export function withInstallFlags(subcommand: Subcommand): void {
     .option('--app <folder>', 'the folder of the application', parsePath)
     .option(
       '--main <command>',
-      'its file, with arguments (default main.mjs, main.js or index.js)',
+      'its file, with arguments (default main or index, with .mjs, .js or .cjs)',
       parseCommand,
     )
     .option(

@@ -38,7 +38,9 @@ that --confirm names. The others get it from the first holder that they meet.`
 
 /** Adds --force. */
 export function withForce(subcommand: Command): Command {
-  return subcommand.option('--force', 'write also a value that the program of a holder refuses')
+  return subcommand.addOption(
+    createFlag('--force', 'write also a value that the program of a holder refuses', ['map']),
+  )
 }
 
 /** Adds --confirm, --timeout and the flags of a search. */

@@ -18,6 +18,7 @@ export interface Row {
   readonly state: 'ok' | 'warning' | 'problem' | 'missing' | 'pending' | 'unknown'
   readonly uptimeMs: number | null
   readonly version: string | null
+  readonly lyreVersion: string | null
   readonly problems: readonly Problem[]
   readonly omittedCount: number
 }
@@ -34,7 +35,7 @@ export interface Survey {
   readonly devices?: readonly DeviceRow[]
 }
 
-const ABSENT = { uuid: null, uptimeMs: null, version: null, omittedCount: 0 }
+const ABSENT = { uuid: null, uptimeMs: null, version: null, lyreVersion: null, omittedCount: 0 }
 /** The states of a node that was discovered, but has not entered yet. */
 const APPROACHING: readonly string[] = ['discovered', 'dialling', 'greeted']
 /** Identifies a node that the device list refuses. It is not a member, so it does not count as missing. */
@@ -107,7 +108,15 @@ function isSevere({ severity }: Problem): boolean {
   return severity === 'problem'
 }
 
-function rowOf({ peer, state, uptimeMs, version, problems, omittedCount }: PeerStatus): Row {
+function rowOf({
+  peer,
+  state,
+  uptimeMs,
+  version,
+  lyreVersion,
+  problems,
+  omittedCount,
+}: PeerStatus): Row {
   const worst = problems.length === 0 || problems.some(isSevere) ? 'problem' : 'warning'
   const known = problems.length + omittedCount === 0 ? 'ok' : worst
   const { name, uuid, device } = peer
@@ -120,6 +129,7 @@ function rowOf({ peer, state, uptimeMs, version, problems, omittedCount }: PeerS
     state: shown,
     uptimeMs,
     version,
+    lyreVersion,
     problems,
     omittedCount,
   }

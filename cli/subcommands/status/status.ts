@@ -45,7 +45,7 @@ const WAIT_MS = 4_000
 const POLL_MS = 100
 const WATCH_MS = 1_000
 const NAME_LENGTH_MAX = 40
-const HEADS = ['NODE', 'DEVICE', 'UP', 'VERSION', 'STATE']
+const HEADS = ['NODE', 'DEVICE', 'LYRE', 'UP', 'VERSION', 'STATE']
 const WORDS: Readonly<Partial<Record<Row['state'], string>>> = {
   ok: 'ok',
   missing: 'missing',
@@ -219,17 +219,17 @@ function lineOfMissing({ name }: DeviceRow, nodes: readonly Row[], isCertain: bo
   const advice = isCertain ? `. If it is gone for good: lyre revoke ${name}` : ''
   const names = nodes.length === 0 ? '' : ` (${nodes.map((row) => row.name).join(', ')})`
   const text = `missing: no node of this device is here${names}${advice}`
-  return ['-', sanitize(name, NAME_LENGTH_MAX), '-', '-', sanitize(text)]
+  return ['-', sanitize(name, NAME_LENGTH_MAX), '-', '-', '-', sanitize(text)]
 }
 
 function lineOfCause(cause: SharedCause<Problem>): string[] {
   const { problem } = cause
   const text = `${describe({ ...problem, subject: '' })}, ${sanitize(describeNoticers(cause))}`
-  return [sanitize(problem.subject, NAME_LENGTH_MAX), '-', '-', '-', text]
+  return [sanitize(problem.subject, NAME_LENGTH_MAX), '-', '-', '-', '-', text]
 }
 
 function linesOf(row: Row): string[][] {
-  const { name, device, state, uptimeMs, version, problems, omittedCount } = row
+  const { name, device, state, uptimeMs, version, lyreVersion, problems, omittedCount } = row
   const descriptions = problems.filter((problem) => !isSharedProblem(problem)).map(describe)
   const isSound =
     descriptions.length + omittedCount === 0 && (state === 'warning' || state === 'problem')
@@ -240,7 +240,7 @@ function linesOf(row: Row): string[][] {
     ...(omittedCount > 0 ? [`and ${omittedCount} more`] : []),
   ]
   const up = uptimeMs === null ? '-' : durationOf(uptimeMs)
-  const node = [name, device?.name ?? '-', up, version ?? '-'].map((cell) =>
+  const node = [name, device?.name ?? '-', lyreVersion ?? '-', up, version ?? '-'].map((cell) =>
     sanitize(cell, NAME_LENGTH_MAX),
   )
   return states.map((line, index) => [...(index === 0 ? node : node.map(() => '')), line])

@@ -3,7 +3,6 @@
 import { EventEmitter } from 'eventemitter3'
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { LogLevel } from '../../../protocol/log/log.ts'
-import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { Timer } from '../../host/host.ts'
 import { type LogLine, lineOf } from '../log/lines.ts'
@@ -11,7 +10,7 @@ import { LogExchange } from '../log/log-channel.ts'
 import { LogReceiver } from '../log/receiver.ts'
 import type { Lyre } from '../lyre.ts'
 import { Membership } from '../security/membership.ts'
-import { checkLevel, HOLD_MS } from './collector.ts'
+import { HOLD_MS } from './collector.ts'
 
 /** The handler of each event, for `watch.on(type, handler)`. */
 export interface LogWatchEvents {
@@ -66,18 +65,4 @@ export class LogWatch extends EventEmitter<LogWatchEvents> {
   async [Symbol.asyncDispose](): Promise<void> {
     this.close()
   }
-}
-
-/**
- * Gets the latest records of all nodes that log, including this one, and then each new one. It saves nothing, so nodes still keep their
- * unsaved records for a collector. Zyre nodes and older versions of Lyre send their logs only to createCollector().
- * @param options `level`: this level and more severe ones. Default: `info`.
- * @throws UsageError if an option is wrong, or the node is in too many groups.
- */
-export function watchLogs(
-  lyre: Lyre,
-  options: { readonly level?: LogLevel | undefined } = {},
-): LogWatch {
-  refuseUnknownOptions('watchLogs()', options, { level: true })
-  return new LogWatch(lyre, checkLevel(options.level ?? 'info'))
 }

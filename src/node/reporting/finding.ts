@@ -3,7 +3,7 @@
 /** How bad a finding is. `problem`: it keeps peers away. `warning`: it may be why there are no peers. `note`: it does no harm. */
 export type Severity = 'problem' | 'warning' | 'note' | 'ok'
 
-/** The codes of all findings. docs/reference/troubleshooting.md explains each. */
+/** The codes of all findings. docs/reference/codes.md explains each. */
 export type FindingCode =
   | 'no-interface'
   | 'interface-used'

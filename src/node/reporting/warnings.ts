@@ -4,10 +4,11 @@
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
+import type { WarningCode } from './codes.ts'
 import { type ProblemOptions, Problems } from './problems.ts'
 import type { WarningEvent } from './warning-event.ts'
 
-export type WarningCode = WarningEvent['code']
+export type { WarningCode }
 
 /** What warnings need of a node. */
 export interface WarningNode {

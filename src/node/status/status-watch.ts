@@ -25,6 +25,8 @@ export interface PeerStatus {
   readonly uptimeMs: number | null
   /** The version of the files that its updates have installed. Null if it takes no updates. */
   readonly version: string | null
+  /** The version of Lyre that it runs, such as `0.5.0`. Null unless it is `known`. */
+  readonly lyreVersion: string | null
   /** How many peers it had when it answered, without newcomers and evasive ones. */
   readonly peerCount: number
   /** The worst first. */
@@ -52,7 +54,16 @@ export interface WatchingNode {
   surface(error: unknown): void
 }
 
-const NOTHING = { uptimeMs: null, version: null, peerCount: 0, problems: [], omittedCount: 0 }
+/** The one release that answers, and does not name its version. */
+const VERSION_WITHOUT_FIELD = '0.4'
+const NOTHING = {
+  uptimeMs: null,
+  version: null,
+  lyreVersion: null,
+  peerCount: 0,
+  problems: [],
+  omittedCount: 0,
+}
 
 /** The status of all peers, until it is closed. Create it with `lyre.watchStatus()`. */
 export class StatusWatch extends EventEmitter<StatusWatchEvents> {
@@ -175,12 +186,19 @@ export class StatusWatches {
       return { peer, state: this.#node.tellsStatus(peer.uuid) ? 'pending' : 'unknown', ...NOTHING }
     }
     const {
-      status: { wallMs: _, ...status },
+      status: { wallMs: _, lyreVersion = VERSION_WITHOUT_FIELD, ...status },
       at,
     } = received
     const ms = Math.round(this.#node.now() - at)
     const problems = status.problems.map((problem) => ({ ...problem, ageMs: problem.ageMs + ms }))
-    return { peer, state: 'known', ...status, uptimeMs: status.uptimeMs + ms, problems }
+    return {
+      peer,
+      state: 'known',
+      ...status,
+      lyreVersion,
+      uptimeMs: status.uptimeMs + ms,
+      problems,
+    }
   }
 
   #emitChange(peer: Peer): void {

@@ -1,5 +1,6 @@
 // Turns the problems of a node into events, metrics and status messages, and saves those about lost data in the state folder.
 
+import manifest from '../../../package.json' with { type: 'json' }
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
@@ -68,6 +69,7 @@ export class Status implements NodePart {
       version: problems.version,
       peerCount: harmony.settledPeers(SETTLED_MS, now).filter((uuid) => uuid !== asker).length,
       wallMs: this.#clock.wall(),
+      lyreVersion: manifest.version,
       problems: problems.list(),
       omittedCount: 0,
     }

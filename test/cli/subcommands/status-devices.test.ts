@@ -48,9 +48,9 @@ t.test('status names a listed device without a node, unless it may be away', asy
       void visitor.stop()
     },
   )
-  t.match(await on('reader')('status'), { code: 0, text: /^NODE +DEVICE +UP.*\nlock +door / })
+  t.match(await on('reader')('status'), { code: 0, text: /^NODE +DEVICE +LYRE +UP.*\nlock +door / })
   network.admit('shed', { roles: ['sensor'] })
-  t.match(await command('status'), { code: 1, text: /\n- +shed +- +- +missing: .*revoke shed$/ })
+  t.match(await command('status'), { code: 1, text: /\n- +shed +- +- +- +missing: .*revoke shed$/ })
   t.has(JSON.parse((await command('status', '--json')).text), {
     isWell: false,
     nodes: [{ name: 'lock', device: { name: 'door', roles: ['door'] } }],
@@ -72,7 +72,7 @@ t.test('no device can stand in for a missing node, and a revoked one is not miss
   t.has(await start('reader', { name: 'lock', state: '/state' }), { stableId: id })
   const { code, text } = await command('status', '--expect', id)
   t.equal(code, 1)
-  t.match(text, /\nlock +door +- +- +missing: lock has/)
+  t.match(text, /\nlock +door +- +- +- +missing: lock has/)
   t.match(text, new RegExp(`\\n${id} .* missing\\n`))
   t.match(await command('send', '--peer', id, 'open'), { code: 1, errors: /any device can claim/ })
   t.match(await command('send', '--peer', 'reader/lock', 'hello'), { code: 0 })
@@ -101,7 +101,7 @@ t.test('status suggests no revocation if it has heard only its own machine', asy
   await simulation.run(120_000)
   const { code, text } = await on('door')('status')
   t.equal(code, 1)
-  t.match(text, /\n- +reader +- +- +missing: no node of this device is here(\n|$)/)
+  t.match(text, /\n- +reader +- +- +- +missing: no node of this device is here(\n|$)/)
 })
 
 t.test('peers shows devices and roles', async (t) => {

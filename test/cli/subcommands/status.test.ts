@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { surveyOf } from '../../../cli/subcommands/status/node-summary.ts'
+import manifest from '../../../package.json' with { type: 'json' }
 import { vote } from '../../../src/libraries/leaders/index.ts'
 import { Problems } from '../../../src/node/reporting/problems.ts'
 import { callCommand, lyre } from '../../support/command.ts'
@@ -23,8 +24,10 @@ t.test('a healthy installation is a table of ok, and exit code 0', async (t) => 
   const { code, errors, lines } = await status()
   t.same([code, errors], [0, ''])
   t.same(lines, [
-    'NODE   UP     VERSION  STATE',
-    ...['bed-1', 'bed-2', 'pump '].map((name) => `${name}  3 min  -        ok`),
+    'NODE   LYRE   UP     VERSION  STATE',
+    ...['bed-1', 'bed-2', 'pump '].map(
+      (name) => `${name}  ${manifest.version}  3 min  -        ok`,
+    ),
   ])
   t.ok(simulation.now - beganAt < 2_000, 'it does not wait longer than it has to')
 })
@@ -50,7 +53,7 @@ t.test('a problem fails, and a warning does not', async (t) => {
 
 t.test('a node is missing if it is expected, or if its peers have lost it', async (t) => {
   const { simulation, nodes, status } = await house(t)
-  t.match(await status('--expect', 'pump,bed-3'), { code: 1, text: /\nbed-3 +- +- +missing\n/ })
+  t.match(await status('--expect', 'pump,bed-3'), { code: 1, text: /\nbed-3 +- +- +- +missing\n/ })
   simulation.crash(nodes[1])
   await simulation.run(60_000)
   const { code, lines } = await status()
@@ -63,13 +66,13 @@ t.test('a command with the name of a missing node does not hide it', async (t) =
   simulation.crash(nodes[1])
   await simulation.run(12_000)
   for (const args of [['--name', 'bed-2'], []])
-    t.match(await status(...args), { code: 1, text: /\nbed-2 +- +- +missing: / })
+    t.match(await status(...args), { code: 1, text: /\nbed-2 +- +- +- +missing: / })
 })
 
 t.test('a tab does not stand for a node with its name', async (t) => {
   const { simulation, status } = await house(t)
   await simulation.createLyre({ name: 'valve', headers: { 'lyre-browser': 'yes' } }).start()
-  t.match(await status('--expect', 'valve'), { code: 1, text: /\nvalve +- +- +missing\n/ })
+  t.match(await status('--expect', 'valve'), { code: 1, text: /\nvalve +- +- +- +missing\n/ })
   await simulation.createLyre({ name: 'pump', headers: { 'lyre-browser': 'yes' } }).start()
   t.has(await lyre(['send', '--peer', 'pump', 'hello'], { simulation }), { code: 0 })
 })

@@ -26,14 +26,14 @@ export class ProxyNode {
   readonly name: string
   readonly lyre: Lyre
   readonly #session: Session
-  readonly #registry: ProxyRegistry
+  readonly #proxies: ProxyRegistry
   /** The wait for its peers, or the pause after a failed start. It may outlast the session. */
   readonly #wait: Scope
   /** `waiting`: the previous proxy with its name still runs. `meeting`: it is connecting to its peers, and its shouts are buffered. */
   #state: 'new' | 'waiting' | 'starting' | 'meeting' | 'ready' | 'failed' | 'stopped' = 'new'
   #isLeaving = false
 
-  constructor(session: Session, name: string, registry: ProxyRegistry) {
+  constructor(session: Session, name: string, proxies: ProxyRegistry) {
     const { site } = session.settings
     this.name = name
     this.lyre = session.lyre.createSibling({
@@ -50,7 +50,7 @@ export class ProxyNode {
       if (code === 'forbidden' || code === 'would-refuse') session.scope.emitWarning(code, text)
     })
     this.#session = session
-    this.#registry = registry
+    this.#proxies = proxies
     this.#wait = Scope.overRestarts(this.lyre)
   }
 
@@ -71,7 +71,7 @@ export class ProxyNode {
 
   /** Starts its node if start() was called and its name is free. */
   proceed(): void {
-    if (this.#state !== 'waiting' || !this.#registry.occupy(this)) return
+    if (this.#state !== 'waiting' || !this.#proxies.occupy(this)) return
     this.#state = 'starting'
     this.lyre.start().then(
       () => this.#meet(),
@@ -118,7 +118,7 @@ export class ProxyNode {
   /** Shouts at once, or when the proxy has met its peers. */
   shout(shout: Shout): void {
     if (this.#state === 'ready') this.lyre.shout(shout.group, shout.content)
-    else this.#registry.held.add(this.name, shout)
+    else this.#proxies.held.add(this.name, shout)
   }
 
   /** Flushes the buffered shouts to the peers that are connected now. @returns false if it has not started. */
@@ -126,7 +126,7 @@ export class ProxyNode {
     if (this.#state !== 'meeting') return false
     this.#state = 'ready'
     this.#wait.close()
-    for (const { group, content } of this.#registry.held.take(this.name)) {
+    for (const { group, content } of this.#proxies.held.take(this.name)) {
       try {
         this.lyre.shout(group, content)
       } catch (error) {
@@ -143,7 +143,7 @@ export class ProxyNode {
     this.#isLeaving = true
     if (this.#state === 'starting' || this.#state === 'failed') return
     const willShout = this.#state === 'waiting' || this.#state === 'meeting'
-    if (!(willShout && this.#registry.held.has(this.name))) this.#stop()
+    if (!(willShout && this.#proxies.held.has(this.name))) this.#stop()
   }
 
   #meet(): void {
@@ -176,7 +176,7 @@ export class ProxyNode {
     if (this.#state === 'stopped') return
     this.#state = 'stopped'
     this.#wait.close()
-    void this.lyre.stop().then(() => this.#registry.vacate(this))
+    void this.lyre.stop().then(() => this.#proxies.vacate(this))
   }
 }
 

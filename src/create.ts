@@ -1,0 +1,49 @@
+// Creates nodes on this machine. It is apart from index.ts, so that the bundle of a program that needs only a node can leave out the rest.
+
+import { systemHost } from './host/system/index.ts'
+import { startAsProgram } from './host/system/signal-handling.ts'
+import { userKeyFile, userVariables } from './host/system/user-key-path.ts'
+import { withVariables } from './node/environment-options.ts'
+import { Lyre } from './node/lyre.ts'
+import type { LyreOptions } from './node/options.ts'
+import { listen } from './node/reporting/library-listeners.ts'
+import { readKeyFile } from './node/security/key-file.ts'
+import type { NetworkKey } from './node/security/network-key.ts'
+
+/**
+ * Creates a node. It does nothing on the network until you call start().
+ * @throws UsageError if an option is wrong.
+ */
+export function createLyre(options: LyreOptions = {}): Lyre {
+  return new Lyre(options, systemHost)
+}
+
+/**
+ * Creates and starts the node of a program. Unlike createLyre(), it behaves as the command `lyre` does:
+ * - Variables such as `LYRE_NAME`, `LYRE_INTERFACE`, `LYRE_PORT`, `LYRE_STATE` and `LYRE_KEY_FILE` replace the options.
+ * - Without a key in either, it uses that of `lyre secure` if there is one. With `LYRE_OPEN=1`, only the option gives a key.
+ * - It prints warnings to standard error, unless the program has a handler for `warning`.
+ * - SIGINT, SIGTERM and SIGHUP stop the node. The process then ends, after two more seconds at the latest. If the stop takes
+ *   more than a second, another signal ends the process at once.
+ *
+ * Add handlers before the next `await`, so that they get all events after the first `start`.
+ * @throws UsageError if an option or a variable is wrong; the errors of start().
+ */
+export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
+  const userKey = () => {
+    const file = userKeyFile()
+    return file === undefined ? undefined : readNetworkKey(file)
+  }
+  const lyre = createLyre(withVariables(options, userVariables, userKey))
+  await startAsProgram(lyre, (type, listener) => listen(lyre, type, listener))
+  return lyre
+}
+
+/**
+ * Reads a key file, or CZMQ's pair of files. If the time of a former key is over, it is removed from the file.
+ * @returns undefined if the file is absent.
+ * @throws UsageError if it has no key or cannot be reached, as behind a link that leads nowhere.
+ */
+export function readNetworkKey(path: string): NetworkKey | undefined {
+  return readKeyFile(systemHost, path)
+}
