@@ -5,7 +5,7 @@ import type { EpochRange } from './epoch-ranges.ts'
 import type { Ack } from './feeds.ts'
 import { type BranchPosition, finishedIn } from './history-comparison.ts'
 import { intersect, type Range, subtract, unite } from './ranges.ts'
-import { readerKeyOf, splitReaderKey } from './reader-keys.ts'
+import { readerKeyOf, splitReaderKey } from './reader-ids.ts'
 
 /** Placeholder folder id for an old acknowledgement that is kept after its reader rewound. */
 const NO_FOLDER = '0'.repeat(16)

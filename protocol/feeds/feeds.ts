@@ -24,7 +24,7 @@ import {
 } from './field-codecs.ts'
 import type { BranchPosition } from './history-comparison.ts'
 import type { Range } from './ranges.ts'
-import { readerKeyOf, splitReaderKey } from './reader-keys.ts'
+import { readerKeyOf, splitReaderKey } from './reader-ids.ts'
 
 /** This prefix plus the feed's name gives both its channel and the key of its live value. */
 export const FEED_PREFIX = 'lyre/feeds/'

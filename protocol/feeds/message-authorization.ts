@@ -4,7 +4,7 @@
 import { cut } from '../base/bytes.ts'
 import { TEXT_BYTES_MAX } from '../zre/zre.ts'
 import type { Done, FeedMessage, HeldLog } from './feeds.ts'
-import { readerKeyOf, splitReaderKey } from './reader-keys.ts'
+import { readerKeyOf, splitReaderKey } from './reader-ids.ts'
 
 /** The rights in a feed. */
 export type FeedRight = 'append' | 'keep'

@@ -1,9 +1,9 @@
 /** The list of devices: nothing that an owner has not signed gets into it, whatever arrives. */
 
 import { fromUtf8, toHex, utf8 } from '../../protocol/base/bytes.ts'
-import { decodeAdmission, encodeAdmission } from '../../protocol/devices/admission.ts'
 import { DeviceList } from '../../protocol/devices/device-list.ts'
 import { DeviceMechanism, type Side } from '../../protocol/devices/device-mechanism.ts'
+import { decodeAdmission, encodeAdmission } from '../../protocol/devices/enrolment-messages.ts'
 import {
   type Entry,
   packEntries,

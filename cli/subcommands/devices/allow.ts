@@ -5,7 +5,11 @@ import type { DeviceListing, Right } from '../../../src/libraries/devices/index.
 import { splitList } from '../../../src/node/flag-options.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import { type DecisionSettings, reviewAfterChange, withDecision } from '../map/stranded.ts'
+import {
+  type DecisionSettings,
+  reviewAfterChange,
+  withDecision,
+} from '../map/unauthorized-entries.ts'
 import { type ListSettings, withList } from './flags.ts'
 import { report, visitDevices } from './list-change.ts'
 

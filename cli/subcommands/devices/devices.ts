@@ -15,7 +15,11 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { perform } from '../../shared/subcommand-runner.ts'
 import { tableOf } from '../../terminal/table.ts'
-import { type DecisionSettings, reviewAfterChange, withDecision } from '../map/stranded.ts'
+import {
+  type DecisionSettings,
+  reviewAfterChange,
+  withDecision,
+} from '../map/unauthorized-entries.ts'
 import { declareEnforce } from './enforce.ts'
 import {
   type DescriptionSettings,

@@ -4,7 +4,12 @@ import type { PeerStatus } from '../../../src/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import type { Questions } from '../../terminal/prompts.ts'
-import { type DecisionSettings, reviewMaps, withDecision, withQuestions } from '../map/stranded.ts'
+import {
+  type DecisionSettings,
+  reviewMaps,
+  withDecision,
+  withQuestions,
+} from '../map/unauthorized-entries.ts'
 import { type ListSettings, withList } from './flags.ts'
 import { type ListVisit, report, visitDevices } from './list-change.ts'
 

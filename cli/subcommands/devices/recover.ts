@@ -14,7 +14,7 @@ import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
 import { perform, type VisitHooks } from '../../shared/subcommand-runner.ts'
 import { asVisitor } from '../../shared/visitor-headers.ts'
 import { Questions } from '../../terminal/prompts.ts'
-import { type DecisionSettings, reviewMaps, withDecision } from '../map/stranded.ts'
+import { type DecisionSettings, reviewMaps, withDecision } from '../map/unauthorized-entries.ts'
 import { type ListSettings, machineName, withList } from './flags.ts'
 import { report, visitDevices } from './list-change.ts'
 

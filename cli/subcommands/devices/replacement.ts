@@ -1,7 +1,7 @@
 // Finishes the replacement of a device after its pairing.
 
 import type { ProcessIo } from '../../shared/process-io.ts'
-import { reviewMaps } from '../map/stranded.ts'
+import { reviewMaps } from '../map/unauthorized-entries.ts'
 import type { ListSettings } from './flags.ts'
 import { report, visitDevices } from './list-change.ts'
 

@@ -10,7 +10,12 @@ import { sanitize } from '../../terminal/control-characters.ts'
 import { type ListSettings, withList } from '../devices/flags.ts'
 import { visitDevices } from '../devices/list-change.ts'
 import { withoutState } from './shared.ts'
-import { type DecisionSettings, reviewMaps, withDecision, withQuestions } from './stranded.ts'
+import {
+  type DecisionSettings,
+  reviewMaps,
+  withDecision,
+  withQuestions,
+} from './unauthorized-entries.ts'
 
 /** Adds the flags of `lyre map review`, and what it does. */
 export function declareReview(subcommand: Subcommand): void {

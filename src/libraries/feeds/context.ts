@@ -2,7 +2,7 @@
 
 import type { FeedBase } from './feed-base.ts'
 import type { Links } from './peer-links.ts'
-import type { PeerStates } from './peer-states.ts'
+import type { PeerStates } from './remembered-peers.ts'
 
 /** Tracks one call of a handler across its awaits, like AsyncLocalStorage. */
 export interface CallStore {

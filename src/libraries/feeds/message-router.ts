@@ -10,7 +10,7 @@ import type { Pulling } from './fetch-driver.ts'
 import { Keeper } from './keeper.ts'
 import { FeedHolder } from './log-server.ts'
 import { Links, type Member } from './peer-links.ts'
-import { PeerStates, type SavedPeerStates } from './peer-states.ts'
+import { PeerStates, type SavedPeerStates } from './remembered-peers.ts'
 import { StatusValue } from './status.ts'
 
 /** A reported refusal clears after a minute, so the node rechecks its own rights at this interval. */

@@ -15,7 +15,7 @@ import {
   PART_BYTES_MIN,
   splitMessage,
 } from '../../../protocol/feeds/message-fragments.ts'
-import { readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
+import { readerKeyOf } from '../../../protocol/feeds/reader-ids.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { ID_HEADER, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import type { Channel, Scope, SlowPeers } from '../kit.ts'

@@ -4,7 +4,7 @@
 import { NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import type { Ack } from '../../../protocol/feeds/feeds.ts'
 import { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
-import { matchesReader, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
+import { matchesReader, readerKeyOf } from '../../../protocol/feeds/reader-ids.ts'
 import {
   decodePosition,
   encodePosition,

@@ -4,7 +4,7 @@
 import { isObject } from '../../../protocol/base/plain-data.ts'
 import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
 import { countOf } from '../../../protocol/feeds/ranges.ts'
-import { splitReaderKey } from '../../../protocol/feeds/reader-keys.ts'
+import { splitReaderKey } from '../../../protocol/feeds/reader-ids.ts'
 import {
   checkNode,
   type FindOptions,

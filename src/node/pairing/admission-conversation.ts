@@ -6,7 +6,7 @@ import {
   type AdmissionMessage,
   decodeAdmission,
   encodeAdmission,
-} from '../../../protocol/devices/admission.ts'
+} from '../../../protocol/devices/enrolment-messages.ts'
 import type { Ciphers } from '../../../protocol/security/ciphers.ts'
 import {
   decodePairing,

@@ -4,7 +4,7 @@
 import type { Mailbox } from '../../../protocol/peers/mailbox.ts'
 import type { Host } from '../../host/host.ts'
 import type { Link } from './link.ts'
-import { PingNumbers } from './ping-numbers.ts'
+import { PingNumbers } from './ping-nonces.ts'
 
 /**
  * A peer is asked after this many bytes, or after a quarter of `keptBytesMax` if that is less. Each request costs both sides a

@@ -8,7 +8,7 @@ import {
   type AdmissionMessage,
   decodeAdmission,
   encodeAdmission,
-} from '../../../protocol/devices/admission.ts'
+} from '../../../protocol/devices/enrolment-messages.ts'
 import { isGenuine } from '../../../protocol/devices/list-entries.ts'
 import { Notary } from '../../../protocol/devices/signatures.ts'
 import {

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { outcomeOf } from '../../../protocol/feeds/acks.ts'
+import { SavedIds } from '../../../protocol/feeds/archived-id-set.ts'
 import { admit, ExpectedReaders, NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import { finishedIn, handledIn } from '../../../protocol/feeds/history-comparison.ts'
 import {
@@ -13,14 +14,13 @@ import {
 import { rangeAt } from '../../../protocol/feeds/ranges.ts'
 import { isSurelyPassed, Position } from '../../../protocol/feeds/read-position.ts'
 import { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
-import { matchesReader, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
+import { matchesReader, readerKeyOf } from '../../../protocol/feeds/reader-ids.ts'
 import {
   bytesOnFullDisk,
   chooseVictim,
   defaultBytesFor,
   grownSegmentBytesOf,
 } from '../../../protocol/feeds/retention.ts'
-import { SavedIds } from '../../../protocol/feeds/saved-entry-ids.ts'
 import { decodePosition, encodePosition } from '../../../protocol/feeds/saved-state.ts'
 
 const [origin, epoch, A, B] = ['9', '1', 'a', 'b'].map((digit) => digit.repeat(16))

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { Acks, decidedIn } from '../../../protocol/feeds/acks.ts'
-import { SavedIds } from '../../../protocol/feeds/saved-entry-ids.ts'
+import { SavedIds } from '../../../protocol/feeds/archived-id-set.ts'
 import { WaitIndex } from '../../../protocol/feeds/wait-index.ts'
 
 const name = (id) => id.toString(16).padStart(16, '0')

@@ -4,7 +4,7 @@ import { NO_BYTES } from '../../../../protocol/base/bytes.ts'
 import { BLOCK_BYTES } from '../../../../protocol/feeds/retention.ts'
 import { folderNameOf } from '../../../../protocol/feeds/storage.ts'
 import { closeAfter, codeOf, type DiskFile, isMissing, type Lyre } from '../../kit.ts'
-import type { Files } from './files.ts'
+import type { Files } from './file-interface.ts'
 
 /** The most segment files that stay open for writing. */
 const OPEN_MAX = 4

@@ -5,7 +5,7 @@ import { decodeState, encodeState } from '../../../../protocol/base/checksummed-
 import { WireError } from '../../../../protocol/base/errors.ts'
 import { journalFileOf, witnessFileOf } from '../../../../protocol/feeds/storage.ts'
 import { SerialQueue, UsageError } from '../../kit.ts'
-import type { Files } from './files.ts'
+import type { Files } from './file-interface.ts'
 import type { Journal, StoreProblem } from './types.ts'
 
 /** Losing these journals loses or repeats entries, so each gets a witness: an empty file that proves it had a state. */

@@ -14,7 +14,7 @@ import {
 } from '../../../../protocol/feeds/retention.ts'
 import { encodeBody } from '../../../../protocol/feeds/segment.ts'
 import { segmentFileOf } from '../../../../protocol/feeds/storage.ts'
-import type { Files } from './files.ts'
+import type { Files } from './file-interface.ts'
 import type { Limits } from './limits.ts'
 import type { LogSummary, StoreOptions } from './types.ts'
 

@@ -13,7 +13,7 @@ import { SEGMENTS_PER_LIMIT, segmentBytesOf } from '../../../../protocol/feeds/r
 import { readStamp, writeStamp } from '../../../../protocol/feeds/segment.ts'
 import { type Lyre, type NodeClock, ResettableTimer, SerialQueue, UsageError } from '../../kit.ts'
 import { DiskFiles } from './disk-files.ts'
-import { createMemoryFiles } from './files.ts'
+import { createMemoryFiles } from './file-interface.ts'
 import { FileJournal } from './journal.ts'
 import { Limits } from './limits.ts'
 import type { Log } from './log.ts'

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { decodeFeedMessage, encodeFeedMessage } from '../../../../protocol/feeds/feeds.ts'
 import { splitMessage } from '../../../../protocol/feeds/message-fragments.ts'
-import { readerKeyOf } from '../../../../protocol/feeds/reader-keys.ts'
+import { readerKeyOf } from '../../../../protocol/feeds/reader-ids.ts'
 import { devices } from '../../../../src/libraries/devices/index.ts'
 import { listFeeds, saveFeed } from '../../../../src/libraries/feeds/index.ts'
 import { simulatedDevices } from '../../../support/devices.ts'

@@ -6,7 +6,7 @@ import { Acks } from '../../../protocol/feeds/acks.ts'
 import { admit, ExpectedReaders, NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import type { Ack, Done, Have } from '../../../protocol/feeds/feeds.ts'
 import { Losses } from '../../../protocol/feeds/lost-entries.ts'
-import { matchesReader, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
+import { matchesReader, readerKeyOf } from '../../../protocol/feeds/reader-ids.ts'
 import {
   decodePeers,
   decodeReplaced,
