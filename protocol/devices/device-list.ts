@@ -8,7 +8,7 @@ import { Standing } from './effective-rights.ts'
 import { type Base, decodeEntry, type Entry, isGenuine } from './list-entries.ts'
 import type { Notary } from './signatures.ts'
 
-/** Limits per owner for entries that the base does not keep: in total, and for entries other than revocations. */
+/** The most entries that one owner may sign, not counting those that the base keeps. CHANGES_MAX is the limit without revocations. */
 const SIGNED_MAX = 4_096
 const CHANGES_MAX = 3_072
 /** The byte limit per owner for entries other than revocations. A whole list has to fit into the send queue of a peer. */
@@ -22,7 +22,7 @@ class EntryFilter {
   /** By signer. */
   readonly #counts = new Map<string, { all: number; changes: number; bytes: number }>()
 
-  /** @param entries are searched for revocations by the recovery key, which remove owners. */
+  /** @param entries are searched for revocations signed by the recovery key. An owner revoked in that way no longer counts as an owner. */
   constructor(base: Entry<Base> | undefined, entries: Iterable<Entry> = []) {
     this.base = base
     const owners = new Set(base?.content.owners)
@@ -70,7 +70,7 @@ export class DeviceList {
     this.#hash = this.#hashOf([])
   }
 
-  /** By their ids, the base first. */
+  /** The valid entries by id. The base comes first. */
   get entries(): ReadonlyMap<string, Entry> {
     return this.#entries
   }
@@ -83,7 +83,7 @@ export class DeviceList {
     return this.#standing
   }
 
-  /** The same for two lists with the same entries. */
+  /** The hash of the list. Two lists with the same entries have the same hash. */
   get hash(): string {
     return this.#hash
   }
@@ -101,7 +101,7 @@ export class DeviceList {
       (best, entry) => (this.outranks(entry, best) ? entry : best),
       this.#base,
     )
-    // The entries that we have come first, so that none is evicted.
+    // Put the existing entries first, so that new entries cannot use up a signer's limits and evict them.
     const all = [...this.#entries.values(), ...fresh]
     const filter = new EntryFilter(base, all)
     const entries = new Map<string, Entry>(base && [[base.id, base]])
@@ -141,8 +141,8 @@ export class DeviceList {
 }
 
 /**
- * Collects the entries that another node sends, the base first. It keeps only those that are new and would count, so a stranger
- * cannot make it grow.
+ * Collects the entries that another node sends, the base first. Keeps only new, valid entries, so that an untrusted node cannot fill our
+ * memory.
  */
 export class Intake {
   readonly #list: DeviceList

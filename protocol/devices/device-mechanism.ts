@@ -19,7 +19,7 @@ import type { DeviceList } from './device-list.ts'
 import { ListExchange } from './list-exchange.ts'
 import { ID_BYTES, type Notary, SIGNATURE_BYTES, type SigningPair } from './signatures.ts'
 
-/** The side of a connection: the client dialled. */
+/** The side of a connection. The client is the side that dialled. */
 export type Side = 'client' | 'server'
 
 /** The keys and data with which a node proves its device in each handshake. */
@@ -33,7 +33,7 @@ export interface Prover {
   readonly via: Via | undefined
   /** 8 bytes that change when the machine boots. */
   readonly boot: Uint8Array
-  /** Whether its list may lack a revocation that it once had. */
+  /** Whether this node's device list may have lost a revocation. */
   readonly isInDoubt: boolean
 }
 
@@ -42,7 +42,7 @@ export interface DeviceMechanismOptions {
   readonly inner: Mechanism
   readonly side: Side
   readonly prover: Prover
-  /** Whether the property Identity is the uuid of a node. */
+  /** Whether the connection is between two nodes, so that the ZMTP property Identity holds a node's uuid. */
   readonly isContact: boolean
   /**
    * Called once, after the lists were compared.
@@ -57,14 +57,14 @@ const LIST = commandName('LIST')
 const RULE = 'device.md 4.2'
 export const SALT_BYTES = 16
 export const BOOT_BYTES = 8
-/** More than the largest lists need. Each command renews the deadline of the handshake. */
+/** The most LIST commands in a handshake. Limited because each one extends the deadline. Even the largest lists need fewer. */
 const COMMANDS_MAX = 32_768
 
 /** One side of a handshake. */
 export class DeviceMechanism implements Mechanism {
   readonly name = 'NULL'
   readonly #options: DeviceMechanismOptions
-  /** The hash of our list at the beginning. Both sides decide by the hashes in the proofs whether an exchange follows. */
+  /** The hash of our device list when the handshake began. Both sides compare the hashes in their proofs to decide whether to sync. */
   readonly #hash: string
   #transientKeys: Uint8Array | undefined
   #hasSentReady = false

@@ -1,4 +1,4 @@
-// What a node knows about the device of another one, and the uuids that belong to a device.
+// The types that describe a peer's device, and the derivation of node uuids from a device key.
 // Spec: device.md 4.
 
 import { toHex, type Uuid } from '../base/bytes.ts'
@@ -15,7 +15,7 @@ export interface Device {
   /** Its public key: 64 hexadecimal digits. */
   readonly id: string
   readonly name: string
-  /** Owners have the role `owner`. With `via`, that is the only role. */
+  /** The device's roles. Owners have the role `owner`. If `via` is set, its value is the only role. */
   readonly roles: readonly string[]
   /** Set if the node is a proxy for something else, and has only some rights of the machine. */
   readonly via: Via | undefined
@@ -30,11 +30,11 @@ export interface Claim {
   readonly boot: string
   /** The hash of our own list, as we sent it in the handshake. */
   readonly toldHash: string
-  /** Whether its list may lack a revocation that it once had. */
+  /** Whether the node's device list may have lost a revocation. */
   readonly isInDoubt: boolean
 }
 
-/** Who a peer is. */
+/** A peer's name and device. */
 export interface Identity {
   readonly name: string
   readonly device: Device | undefined
@@ -54,7 +54,7 @@ export function numberOfVia(via: Via | undefined): number {
   return via === undefined ? 0 : VIAS.indexOf(via) + 1
 }
 
-/** The uuid of a node. No other device finds a salt that gives the same one. */
+/** Derives a node's uuid from its device key and a salt. Another device cannot find a salt that yields the same uuid. */
 export function uuidOfDevice(
   prove: Prove,
   publicKey: Uint8Array,

@@ -20,7 +20,7 @@ export type KeyHolder = Pick<Device, 'id' | 'via'> | undefined
 export interface Granted extends Omit<Grant, 'type' | 'device' | 'replaces'> {
   readonly id: string
   readonly isOwner: boolean
-  /** The ids of its grants that no other grant replaces. If there are several, only their intersection holds. */
+  /** The ids of the device's grants that no other grant replaces. If there are several, the device gets only what all of them give. */
   readonly heads: readonly string[]
   /** Whether these grants differ, and no owner has merged them yet. */
   readonly isContested: boolean
@@ -28,7 +28,7 @@ export interface Granted extends Omit<Grant, 'type' | 'device' | 'replaces'> {
 
 /** A revoked device, as it was last listed. */
 export interface Former extends Pick<Granted, 'id' | 'name' | 'nodes'> {
-  /** Whether another key has taken its place, and no owner has revoked it in the ordinary way. */
+  /** Whether the device was revoked only because a new key replaced it. False once an owner has revoked it in the ordinary way. */
   readonly isReplaced: boolean
 }
 
@@ -87,7 +87,7 @@ export class Standing {
     for (const [name, all] of roles) this.roles.set(name, roleOf(headsOf(all)))
   }
 
-  /** Undefined unless the key is listed. */
+  /** The device of a node, or undefined if its key is not in the list. */
   deviceOf(holder: KeyHolder): Device | undefined {
     const granted = holder && this.devices.get(holder.id)
     if (holder === undefined || granted === undefined) return undefined
@@ -119,13 +119,13 @@ export class Standing {
     return granted.isOwner || granted.roles.some((role) => this.has(role, right, name))
   }
 
-  /** Whether a role itself has a rule for something. */
+  /** Whether the rules of this one role allow a right for a name. */
   has(role: string, right: Right, name: string): boolean {
     const rules = this.roles.get(role)?.rules
     return rules !== undefined && covers(rules, right, name)
   }
 
-  /** The name of a node in an enforced list: one that its device may use, or one with the name of its device before it. */
+  /** A node's name under an enforced list: `given` if its device may use that name, otherwise `given` prefixed with the device name. */
   nameOf(holder: KeyHolder, given: string): string {
     const granted = holder && this.devices.get(holder.id)
     const isListed = given === granted?.name || granted?.nodes.includes(given)
@@ -141,7 +141,7 @@ function add<Item>(lists: Map<string, Item[]>, key: string, item: Item): void {
   lists.set(key, list)
 }
 
-/** The entries about one device or role that no other one of them replaces. */
+/** Of the entries about one device or role, returns those that no other entry replaces. */
 function headsOf<Content extends Grant | RoleRules>(
   all: readonly Entry<Content>[],
 ): Entry<Content>[] {
@@ -174,7 +174,7 @@ function roleOf(heads: readonly Entry<RoleRules>[]): Role {
   return { rules, heads: heads.map(({ id }) => id), isContested: differ(heads) }
 }
 
-/** Owners that merge at the same time sign equal entries, which need no further merge. */
+/** Whether the heads differ in content. Owners that merge concurrently sign equal entries, which need no further merge. */
 function differ(heads: readonly Entry<Grant | RoleRules>[]): boolean {
   if (heads.length < 2) return false
   return new Set(heads.map(({ content }) => itemsOf(content).sort().join('\n'))).size > 1

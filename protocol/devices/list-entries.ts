@@ -65,7 +65,7 @@ export interface Entry<Content extends Statement = Statement> {
 export const ENTRY_BYTES_MAX = 15_000
 /** The most entries that a base keeps. */
 export const KEPT_MAX = 15_000
-/** The most bytes of these entries. */
+/** The maximum total size of the entries that a base keeps. */
 export const KEPT_BYTES_MAX = 12_582_912
 /** The largest base. */
 export const BASE_BYTES_MAX = ENTRY_BYTES_MAX + KEPT_MAX * ID_BYTES
@@ -108,7 +108,7 @@ export function signEntry(notary: Notary, pair: SigningPair, content: Statement)
   return concatenate([signed, notary.sign(pair, LABEL, signed)])
 }
 
-/** Reads an entry without checking its signature. It gets memory of its own. @throws WireError */
+/** Decodes an entry from a copy of the bytes, without checking its signature. @throws WireError */
 export function decodeEntry(prove: Prove, network: string, given: Uint8Array): Entry {
   const bytes = Uint8Array.from(given)
   const signed = signedPartOf(bytes)
@@ -214,7 +214,7 @@ function readKey(reader: Reader): string {
   return key
 }
 
-/** A slash would let a name pass for a node of another device. */
+/** Reads a name. Rejects slashes, which would let the name impersonate a node of another device (`DEVICE/NODE`). */
 function readName(reader: Reader): string {
   const name = reader.text1()
   if (/^[^/\p{Cc}]+$/u.test(name)) return name

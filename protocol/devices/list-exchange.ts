@@ -1,4 +1,4 @@
-// Two nodes compare their lists of devices: one sends its ids, and the other answers with the entries that these lack.
+// Syncs the device lists of two nodes: one sends the ids of its entries, and the other answers with the entries that are missing.
 // Spec: device.md 5.
 
 import { concatenate, fromHex, NO_BYTES, Reader, toHex, Writer } from '../base/bytes.ts'
@@ -12,7 +12,7 @@ import { ID_BYTES, type Notary } from './signatures.ts'
 /** The channel in which peers announce changes of the list. */
 export const DEVICES_CHANNEL = 'lyre/devices'
 
-/** The first byte of each message. The second one is a flag. */
+/** The message types, sent as the first byte. The second byte of a message is a flag. */
 const IDS = 1
 const ENTRIES = 2
 const PIECE = 3
@@ -22,7 +22,7 @@ const ASK = 5
 const RULE = 'device.md 5.2'
 /** With the overhead of CURVE, a message fits into a command of the handshake. */
 const CONTENT_BYTES_MAX = 16_000
-/** How many exchanges of one list may be in the middle of a large entry, whose signature cannot be checked yet. */
+/** How many exchanges per list may buffer a partly received entry. Limited because its signature cannot be checked yet. */
 const UNFINISHED_MAX = 16
 
 const unfinished = new WeakMap<DeviceList, RecentMap<ListExchange, Uint8Array>>()
@@ -31,7 +31,7 @@ const unfinished = new WeakMap<DeviceList, RecentMap<ListExchange, Uint8Array>>(
 export interface ListReport {
   readonly hash: string
   readonly isSaved: boolean
-  /** False while the node is saving it. */
+  /** False while the node is still saving the list. */
   readonly isFinal: boolean
 }
 

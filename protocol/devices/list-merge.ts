@@ -6,7 +6,7 @@ import { type Entry, type Grant, itemsOf, type RoleRules } from './list-entries.
 
 type Change = Entry<Grant | RoleRules>
 
-/** The statements that end the conflicts of a list. Each owner gets the same ones from the same entries. */
+/** The statements that resolve a list's conflicts. Deterministic, so all owners derive the same statements from the same entries. */
 export function mergesOf({ entries, standing }: DeviceList): (Grant | RoleRules)[] {
   const historyOf = (isAbout: (content: Entry['content']) => boolean): Change[] =>
     [...entries.values()].filter((entry): entry is Change => isAbout(entry.content))
@@ -56,7 +56,7 @@ class History {
   readonly #items = new Map<string, ReadonlySet<string>>()
   /** By id, the entries that each one directly replaces. */
   readonly #parents = new Map<string, readonly string[]>()
-  /** The entries that replace one that a recovery has dropped. */
+  /** The ids of entries whose parent (an entry that they replace) was dropped by a recovery. */
   readonly #orphans = new Set<string>()
 
   constructor(changes: readonly Change[], heads: readonly string[]) {
@@ -93,7 +93,7 @@ class History {
   }
 }
 
-/** These ids, and all that are reachable from them. */
+/** The given ids, plus all ids reachable from them through `links`. */
 function reach(ids: readonly string[], links: ReadonlyMap<string, readonly string[]>): Set<string> {
   const reached = new Set(ids)
   for (const id of reached) for (const next of links.get(id) ?? []) reached.add(next)

@@ -22,7 +22,7 @@ export interface Signatures {
   verify(publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean
 }
 
-/** The points of small order, without the sign bit. Some libraries accept a fixed signature of any message for them. */
+/** The Ed25519 points of small order, without the sign bit. For these keys, some libraries accept one fixed signature for any message. */
 const WEAK_KEYS: ReadonlySet<string> = new Set([
   '00'.repeat(32),
   `01${'00'.repeat(31)}`,
@@ -49,7 +49,7 @@ export class Notary {
     this.network = network
   }
 
-  /** The same for another network. */
+  /** Creates a notary for another network. */
   of(network: string): Notary {
     return new Notary(this.#signatures, network)
   }

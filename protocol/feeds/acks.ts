@@ -7,7 +7,7 @@ import { finishedIn, handledIn, presumedIn, sharedUpTo, weightOf } from './histo
 import { countOf, intersect, type Range, rangeAt, unite } from './ranges.ts'
 import { isSurelyPassed } from './read-position.ts'
 
-/** The most items in the acknowledgements of other readers. */
+/** The memory limit for the acknowledgements of other readers, in items (see weightOf()). */
 export const ACKS_WEIGHT_MAX = 65_536
 /** The size of an acknowledgement without its branch positions, in items. */
 const ACK_WEIGHT = 8
@@ -22,7 +22,7 @@ interface LogEntries {
 /** The latest acknowledgement of each reader for each origin. A transient one replaces only its own kind (feeds.md 7.5). */
 export class Acks {
   readonly #acks = new Map<string, Ack>()
-  /** By origin and name, the oldest first. */
+  /** The acknowledgements by origin and reader name, oldest first. */
   readonly #named = new Map<string, Set<Ack>>()
   /** The keys of the acknowledgements that protect no entry from deletion, oldest first. They are evicted first (feeds.md 7.1). */
   readonly #evictFirst = new Set<string>()
@@ -51,7 +51,7 @@ export class Acks {
   }
 
   /**
-   * An acknowledgement that a keeper relayed may be stale, so it must show more progress (feeds.md 7.2).
+   * Stores an acknowledgement. If a keeper relayed it, it may be stale, so it must show more progress than the stored one (feeds.md 7.2).
    * @returns whether it was stored.
    */
   put(ack: Ack, isRelayed: boolean): boolean {
@@ -70,7 +70,7 @@ export class Acks {
     return true
   }
 
-  /** The acknowledgements for an origin: of the reader `to`, or of all. */
+  /** The acknowledgements for an origin. If `to` is given, only those from the reader with that name. */
   of(origin: string, to?: string): Ack[] {
     if (to !== undefined) return [...(this.#named.get(`${origin} ${to}`) ?? [])]
     return [...this.all].filter((it) => it.origin === origin)
@@ -78,7 +78,7 @@ export class Acks {
 
   /**
    * For each reader, its name and how many entries of these logs it has not finished.
-   * @param present the keys of the readers that are here. A transient reader counts only then (feeds.md 7.4).
+   * @param present the keys of the connected readers. A transient reader is included only while connected (feeds.md 7.4).
    */
   backlogs(
     logs: readonly LogEntries[],
@@ -138,8 +138,8 @@ export class Acks {
 }
 
 /**
- * `handled` if a handler got the entry. `passed` if all these readers finished it without their handlers, and `unknown` if one of them no
- * longer knows which of the two happened (feeds.md 7.3).
+ * What became of an entry. `handled`: a handler received it. `passed`: all readers finished it without calling their handlers. `unknown`:
+ * all finished it, but a reader no longer knows whether it called its handler (feeds.md 7.3).
  */
 export function outcomeOf(
   acks: readonly Ack[],
@@ -161,7 +161,7 @@ export function outcomeOf(
   return deciding.every(isSure) ? 'passed' : 'unknown'
 }
 
-/** The numbers for which outcomeOf() has an outcome. */
+/** The entry numbers for which outcomeOf() does not return undefined. */
 export function decidedIn(acks: readonly Ack[], epochRanges: readonly EpochRange[]): Range[] {
   const [first = [], ...others] = decidingAcksOf(acks).map(({ branchPositions }) =>
     finishedIn(branchPositions, epochRanges),

@@ -35,9 +35,9 @@ export interface AnnouncerOptions {
 }
 
 interface PeerRecord {
-  /** The logs as the peer knows them. Undefined unless it pulls. */
+  /** The logs as last announced to the peer. Undefined unless the peer fetches entries (is a reader or keeper). */
   announcedLogs: Map<string, HeldLog> | undefined
-  /** Whether it waits for its first HAVE. */
+  /** Whether the peer is still waiting for its first HAVE. */
   isNew: boolean
   sent: WeakSet<Ack>
   /** The audience of this node as the peer knows it. */
@@ -120,7 +120,7 @@ export class Announcer {
     }
   }
 
-  /** Sends a peer the current state of one log. Call it before an answer that ends below the log's tip (its last entry). */
+  /** Sends a peer the current state of one log. Call it before sending a batch that stops short of the log's last entry. */
   announceLog(peer: Uuid, id: string): void {
     const record = this.#peers.get(peer)
     if (record?.announcedLogs === undefined) return
@@ -195,7 +195,7 @@ export class Announcer {
     for (const peer of this.#peers.keys()) this.#queue.add(peer)
   }
 
-  /** The audience of this node, unless the peer knows it or cannot be a keeper. */
+  /** The audience to announce to a peer. Undefined if the peer already knows it or cannot be a keeper. */
   #audienceFor(record: PeerRecord): readonly Uuid[] | undefined {
     this.#audience ??= [...this.#peers.keys()].slice(0, AUDIENCE_MAX)
     record.isAudienceStale = false

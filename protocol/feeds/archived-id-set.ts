@@ -3,12 +3,12 @@
 
 import { type Range, rangeAt } from './ranges.ts'
 
-/** The ranges of one block. Each takes 28 bytes once the block is full. */
+/** The number of ranges per block. A range takes 28 bytes once its block is full. */
 const BLOCK_RANGES = 16_384
-/** With 28 MiB, these hold 64 MiB of the shortest lines, even if each line has an epoch of its own. */
+/** This many blocks take 28 MiB of memory. They index at least 64 MiB of lines, even if each is minimal and has its own epoch. */
 const BLOCKS_MAX = 64
 
-/** Numbers whose lines are in one file. */
+/** A range of entry numbers that were saved to the same file. */
 interface SavedRange extends Range {
   readonly file: number
 }
@@ -21,7 +21,7 @@ interface Block {
   readonly files: Uint32Array
 }
 
-/** A set of ids. It forgets the oldest. */
+/** A set of entry ids. When full, it forgets the oldest. */
 export class SavedIds {
   readonly #blockRanges: number
   readonly #blocks: Block[] = []
@@ -91,7 +91,7 @@ export class SavedIds {
   }
 }
 
-/** 0 if the block does not have the id. */
+/** The number of the file that contains an entry, found by binary search. 0 if the entry is not in this block. */
 function fileIn({ epochs, firsts, lasts, files }: Block, key: bigint, number: number): number {
   for (let [low, high] = [0, epochs.length]; low < high; ) {
     const middle = (low + high) >>> 1

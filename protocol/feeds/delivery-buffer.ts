@@ -45,7 +45,7 @@ export function* runsOf({ remote, batches }: Delivery): Generator<Run> {
   }
 }
 
-/** The deliveries of a puller in the order of their arrival. The first stays until it is finished. */
+/** A puller's queue of deliveries, in arrival order. The head stays in the queue until it is finished. */
 export class Deliveries {
   readonly #bytesOf = new Map<Delivery, number>()
   #bytes = 0

@@ -7,7 +7,7 @@ import { NAME_BYTES } from './epoch-ranges.ts'
 /** HMAC-SHA256. */
 type Prove = (key: Uint8Array, data: Uint8Array) => Uint8Array
 
-/** Two origins of one device that have the same salt are only two branches of one history. */
+/** The size of an origin's salt. A collision within one device only makes two origins look like two branches of one history. */
 const SALT_BYTES = 3
 const LABEL = 'LYRE-ORIGIN'
 

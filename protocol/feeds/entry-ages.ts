@@ -11,7 +11,7 @@ export interface Stamp {
   readonly time: number
 }
 
-/** The age that a batch had when it was stored, and that instant. */
+/** A batch's age when it was stored, and the timestamp of that moment. */
 export interface StampedAge {
   readonly age: Age
   readonly stamp: Stamp
@@ -24,7 +24,7 @@ function isSameBoot(stamp: Stamp, now: Omit<Stamp, 'time'>): boolean {
 
 /** The offset from the uptime to the folder's clock (`Stamp.time`), given the stamps found in the folder. */
 export function timeOffsetOf(stamps: readonly Stamp[], now: Omit<Stamp, 'time'>): number {
-  // The uptime before this opening does not count, because the folder may have come from a machine that ran meanwhile.
+  // After a reboot, do not add the uptime so far: the folder may have been moved here from another machine during that time.
   const offsetOf = (stamp: Stamp) => stamp.time - (isSameBoot(stamp, now) ? stamp : now).uptime
   return stamps.reduce((offset, stamp) => Math.max(offset, offsetOf(stamp)), -now.uptime)
 }

@@ -25,7 +25,7 @@ export class ExpectedReaders {
     const expected = new Set(counted.filter((it) => !it.isForgotten).map(({ reader }) => reader))
     for (const { reader } of all) {
       const { node, folder = NO_FOLDER } = splitReaderKey(reader)
-      // A key without a folder is the same reader, as an older Lyre version sent or relayed it (feeds.md 7.6).
+      // Drop this reader's key without a folder id: it is a duplicate, sent or relayed by an older Lyre (feeds.md 7.6).
       if (folder !== NO_FOLDER) expected.delete(node)
     }
     for (const { reader, origin, branchPositions } of all) {
@@ -41,7 +41,7 @@ export class ExpectedReaders {
     return this.#readers.has(reader)
   }
 
-  /** The numbers of a log that all readers have finished. Without a reader, there are none. */
+  /** The entry numbers of a log that all expected readers have finished. Empty if no reader is expected. */
   readOf({
     origin,
     epochRanges,
@@ -58,7 +58,7 @@ export class ExpectedReaders {
 
 /**
  * Decides what to store when an acknowledgement arrives (feeds.md 7.2, 7.7 and 7.8).
- * @param known the acknowledgement that it has of this reader for this origin.
+ * @param known the stored acknowledgement of the same reader for the same origin.
  * @returns the arguments for each call of `Acks.put()`, in order.
  */
 export function admit(

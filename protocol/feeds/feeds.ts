@@ -63,12 +63,12 @@ export interface Ack {
   /** Whether the position of the reader is in memory, and ends when it closes the feed. */
   readonly isTransient?: boolean
   /**
-   * Whether the reader is not expected to return. Without branch positions, it asks to forget the reader that has `name` as its name or id.
+   * Whether the reader is not expected to return. If `branchPositions` is empty, this asks to forget the reader whose name or id is `name`.
    */
   readonly isForgotten?: boolean
 }
 
-/** What a node does with the feed. It is the first message, and comes again with each change. */
+/** Announces a node's roles in the feed. Sent as the first message, and again after each change. */
 export interface Hello {
   readonly type: 'hello'
   /** The largest message fragment that the node accepts. */
@@ -105,7 +105,7 @@ export interface Answer {
   /** How long the holder had the WANT before it measured the ages. */
   readonly heldMs: number
   readonly epochRange: EpochRange | undefined
-  /** Without holes. */
+  /** Consecutive batches, with no entries missing between them. */
   readonly batches: readonly Batch[]
 }
 
@@ -260,7 +260,7 @@ export function writeAckTails(writer: Writer, acks: readonly Ack[]): void {
   for (const folder of folders) if (folder !== undefined) writeName(writer, folder)
 }
 
-/** Adds their flags and folders to acknowledgements. Earlier versions write none. */
+/** Reads what writeAckTails() wrote, and adds the flags and folder ids to `acks`. Earlier versions write neither. */
 export function readAckTails(source: Reader, acks: readonly Ack[]): Ack[] {
   const flagged = acks.map((ack) => ({ ack, flags: source.left > 0 ? source.u8() : 0 }))
   return flagged.map(({ ack, flags }) => ({

@@ -18,7 +18,7 @@ import type { RemoteLog, Step } from './remote-log.ts'
 export const STALL_MS = 3_000
 /** How long entries are missing before the reader warns. */
 export const MISSING_MS = 10_000
-/** An answer that was on its way for longer has unreliable ages. */
+/** If an answer spent longer than this in transit, the batch ages in it are unreliable. */
 const LATE_MS = 1_000
 const RETRY_MS = 1_000
 /** After this many useless answers in a row, a holder's claim to have entries no longer delays reporting a gap. */
@@ -32,7 +32,7 @@ const LEFT_MAX = 256
 export interface PullerOptions {
   /** This node. Its own logs are the cheapest to read. */
   readonly uuid: Uuid
-  /** A keeper takes entries in any order, and has no gaps. */
+  /** Whether the puller is a keeper, which accepts entries in any order and reports no gaps. */
   readonly isKeeper: boolean
   readonly branchPositionsOf: (origin: string) => readonly BranchPosition[]
   /** See `Want.held`. */
@@ -51,7 +51,7 @@ export interface PullerOptions {
 export interface Sought {
   readonly epoch: string
   readonly number: number
-  /** Called once, with a log that has it. It may change the branch positions. */
+  /** Called once, with a log that contains the entry. The callback may change the branch positions. */
   readonly found: (remote: RemoteLog, epochRange: EpochRange) => void
 }
 
@@ -81,7 +81,7 @@ export class Puller {
   readonly #orderedUntil = new Map<string, number>()
   /** The present origins from which an entry newer than `startAt` has arrived. */
   readonly #begun = new Set<string>()
-  /** By origin, a log whose holder has left before it was read. */
+  /** By origin, a log whose holder disconnected before the reader had read it all. */
   readonly #left = new RecentMap<string, RemoteLog>(LEFT_MAX)
   readonly #effects: PullerEffect[] = []
   #nextId: number
@@ -121,7 +121,7 @@ export class Puller {
     for (const source of this.#sources.at(peer)) this.#remove(source, now)
   }
 
-  /** Drops the logs of a holder for which `counts` returns false. */
+  /** Drops a holder's logs, except those for which `counts` returns true. */
   retain(peer: Uuid, counts: (log: HeldLog) => boolean, now: number): void {
     for (const source of this.#sources.at(peer)) {
       if (!counts(source.remote.log)) this.#remove(source, now)
@@ -246,14 +246,14 @@ export class Puller {
     const [{ remote }, batch] = [source, batches[0] as Batch]
     const { origin } = remote.log
     if (this.#isPassing(origin) && !isOlder(batch, now, this.#options.startAt as number)) {
-      // The numbers below may be newer than `startAt` too, so the reader keeps the order from here on.
+      // Earlier entries may also be newer than `startAt`, so stop fetching past holes and read in order.
       this.#begun.add(origin)
       if (rangeAt(remote.unread, batch.first - 1)) return
     }
     this.#add({ remote, batches, measuredAt, arrivedAt: now })
   }
 
-  /** Whether the reader may fetch past holes: an entry there from before `startAt` proves that it can skip the hole too. */
+  /** Whether the reader may fetch past holes. If it finds an entry older than `startAt` there, it can skip the hole too. */
   #isPassing(origin: string): boolean {
     return Number.isFinite(this.#options.startAt) && !this.#begun.has(origin)
   }
@@ -317,7 +317,7 @@ export class Puller {
     else this.#wakeAt.set(origin, at)
   }
 
-  /** Reports the gap or fetches the entries, whichever has the lowest number. */
+  /** Reports the next gap or fetches the next entries, whichever comes first in the log. */
   #proceed(
     origin: string,
     sources: readonly Source[],

@@ -6,7 +6,7 @@ import { RecentMap } from '../base/recent-map.ts'
 import type { HeldLog } from './feeds.ts'
 import { type Grace, RemoteLog, type Step } from './remote-log.ts'
 
-/** The most items in the logs of one holder, and of all. */
+/** The memory limit, in items, for the logs that one holder announces. WEIGHT_MAX is the limit for all holders together. */
 export const HOLDER_WEIGHT_MAX = 65_536
 const WEIGHT_MAX = 4 * HOLDER_WEIGHT_MAX
 /** The size of a log without its epoch ranges and ranges, in items. */
@@ -43,7 +43,7 @@ interface HolderSources {
 export class Sources {
   readonly #holders = new Map<Uuid, HolderSources>()
   readonly #origins = new Map<string, Set<Source>>()
-  /** By origin, a grace period during which the holder left. It is not restarted, or a short cron job would never outlast it. */
+  /** By origin, a grace period whose holder left. It resumes when the holder returns, or a short cron job would never outlast it. */
   readonly #graces = new RecentMap<string, Grace>(GRACES_MAX)
   #weight = 0
 

@@ -29,7 +29,7 @@ export function writeNumber(writer: Writer, value: number): void {
   writer.u8(rest)
 }
 
-/** @throws WireError if the number exceeds `max`. So do all functions that read. */
+/** Reads a varint. @throws WireError if it exceeds `max`. The other read functions also throw WireError. */
 export function readNumber(reader: Reader, max = NUMBER_MAX): number {
   let value = 0
   for (let unit = 1; unit <= NUMBER_MAX; unit *= 0x80) {

@@ -7,7 +7,7 @@ import type { RemoteLog } from './remote-log.ts'
 
 /** Entry numbers that neither the writer nor any connected node still has. */
 export interface Gap extends Range {
-  /** How many of them the reader has not got before. It can be 0. */
+  /** How many entries of the gap the reader has not already received. Can be 0. */
   readonly count: number
   readonly cause: 'retention' | 'damage'
 }
@@ -15,7 +15,7 @@ export interface Gap extends Range {
 /**
  * The lowest gap of a log (feeds.md 5.2).
  * @param all the logs of its origin whose holders answer.
- * @param isOrdered whether the gap waits for the numbers before it.
+ * @param isOrdered whether to withhold the gap until the entries before it are read.
  */
 export function gapOf(
   remote: RemoteLog,
@@ -37,7 +37,7 @@ export function missingOf(remote: RemoteLog, all: readonly RemoteLog[]): number 
   return countOf(unavailable(remote, subtract(remote.unread, remote.gone), all))
 }
 
-/** The reader continues after a gap, so it is reported only once the entry before it is read, or if it begins an epoch. */
+/** Whether a gap at `number` may be reported now: the entry before it is read, or it begins an epoch. Reading resumes after the gap. */
 function isNextInOrder({ epochRanges, unread }: RemoteLog, number: number): boolean {
   return rangeAt(unread, number - 1) === undefined || rangeAt(epochRanges, number)?.first === number
 }

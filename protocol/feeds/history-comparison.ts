@@ -1,5 +1,5 @@
-// Compares the histories of one origin (one writer's folder), which branch after a clone, a restore or a power cut. Two that have the same
-// epoch at a number agree in everything before it.
+// Compares the histories of one origin (one writer's folder), which branch after a clone, a restore or a power cut. If two histories have
+// the same epoch at an entry number, they are identical up to that number.
 // Spec: feeds.md.
 
 import type { EpochRange } from './epoch-ranges.ts'

@@ -9,7 +9,7 @@ import { countOf, type Range, subtract } from './ranges.ts'
 
 const ENDED_MAX = 1_024
 
-/** Entries that retention deleted count as finished. Damaged ones do not, so the keeper fetches them again (feeds.md 4.5). */
+/** A keeper's copies of logs. Entries deleted by retention count as finished. Damaged entries are fetched again (feeds.md 4.5). */
 export class Copies {
   #logs: readonly StoredLog[]
   /** Tombstones of logs that were evicted entirely. Without them, the keeper would fetch and delete their entries forever. */

@@ -24,7 +24,7 @@ export interface SavedLimits {
   readonly keepMs: number
   /** Whether own entries stay until they are read. */
   readonly keepsUnread: boolean
-  /** The most bytes that the feed had when its disk was full. */
+  /** The largest size that the feed has had at a moment when its disk was full. */
   readonly fullBytes: number
 }
 

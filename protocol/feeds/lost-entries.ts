@@ -50,7 +50,7 @@ export class Losses {
     return [...this.#known.keys()]
   }
 
-  /** The logs in which writers have declared numbers gone. */
+  /** The logs whose writers have declared entries deleted or lost. */
   get declarations(): HeldLog[] {
     return [...this.#declarations.values()]
   }
@@ -69,7 +69,7 @@ export class Losses {
     this.#present.delete(peer)
   }
 
-  /** Records the gone entries in a log that a peer announced to this keeper. @returns whether there is something to save. */
+  /** Records the deleted and lost entries of a log that a peer announced to this keeper. @returns whether there is something to save. */
   handleLog(log: HeldLog): boolean {
     if (log.deleted.length + log.lost.length === 0) return false
     const key = `${log.origin} ${log.writer}`
@@ -79,7 +79,7 @@ export class Losses {
     return true
   }
 
-  /** The logs for HAVE. A copy is the same object until it changes. */
+  /** The logs to announce in HAVE. For a copied log, the same object is returned until the log changes. */
   describe(logs: readonly StoredLog[], now: number): HeldLog[] {
     const own = logs.filter(({ isOwn }) => isOwn)
     this.#declareDamage(own, now)

@@ -16,11 +16,11 @@ export interface Sender {
   allows(right: FeedRight): boolean
   /** Like allows(), but it also reports a refusal. */
   tries(right: FeedRight): boolean
-  /** The name itself if the node may use it, and otherwise with the prefix of its device. */
+  /** Returns `name` if the node may use it, and otherwise `name` prefixed with the node's device name. */
   nameOf(name: string): string
   /** Whether an origin belongs to another device. */
   isForeign(origin: string): boolean
-  /** Whether no node may use a name. */
+  /** Whether the enforced device list gives this name to no node. */
   isVacant(name: string): boolean
 }
 
@@ -34,7 +34,7 @@ export function admitMessage(sender: Sender, message: FeedMessage): FeedMessage 
     return { ...message, logs }
   }
   if (message.type !== 'batch') return message
-  // A puller ignores entries that it has not asked for, so only their names need a check.
+  // Check only the writer names, because a puller ignores entries that it has not requested anyway.
   const batches = message.batches.map((batch) =>
     batch.writer === undefined ? batch : { ...batch, writer: writerOf(sender, batch.writer) },
   )
@@ -46,7 +46,7 @@ export function mayOffer(
   sender: Sender,
   { origin, isOwn, ranges }: Pick<HeldLog, 'origin' | 'isOwn' | 'ranges'>,
 ): boolean {
-  // A log without entries keeps its header forever, so refusing it is not worth a warning.
+  // Refuse an empty log silently: its header is kept forever, and is not worth a warning.
   const may = (right: FeedRight): boolean =>
     ranges.length > 0 ? sender.tries(right) : sender.allows(right)
   if (!isOwn) return may('keep')
@@ -71,13 +71,13 @@ function admitAck(sender: Sender, done: Done): Done | undefined {
   const { node, folder } = splitReaderKey(ack.reader)
   if ([node, ack.name].every((name) => sender.nameOf(name) === name)) return done
   if (!sender.hasDevice) {
-    // The reader does not know its prefixed name and skips the entries for it, so its acknowledgement must not confirm them.
+    // Mark the name, so that the ack confirms no entry addressed to the prefixed name: the reader does not know that name and skips them.
     const name = cut(`${sender.nameOf(ack.name)} (unverified)`, TEXT_BYTES_MAX)
     const reader = readerKeyOf(sender.nameOf(node), folder)
     return { ...done, ack: { ...ack, reader, name } }
   }
-  // With a line feed, the name could be the whole key of another reader.
+  // Treat a name with a line feed like a taken name, because it could spell out the whole key of another reader.
   if (!sender.isVacant(node) || node.includes('\n')) return asKeeper()
-  // A renamed reader repeats all its acknowledgements under its new name, and gives up the former one.
+  // Under a vacant name, accept only the request to forget it. A renamed reader resends all its acknowledgements under its new name.
   return ack.isForgotten ? { ...done, ack: { ...ack, branchPositions: [] } } : undefined
 }

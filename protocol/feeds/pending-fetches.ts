@@ -1,4 +1,4 @@
-// The fetch requests (WANTs) that a holder has yet to answer, and the progress of their senders that they imply.
+// The fetch requests (WANTs) that a holder has yet to answer, and what they reveal about each requester's progress.
 // Spec: feeds.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -33,7 +33,7 @@ export class PendingWants {
     return this.#pending.keys()
   }
 
-  /** A WANT replaces the one before it. One for an unknown log is ignored, because HAVE says that it is gone (feeds.md 3.2). */
+  /** Queues a WANT in place of the previous one. Ignores it if the log is unknown: HAVE tells the peer that it is gone (feeds.md 3.2). */
   handleWant(peer: Uuid, want: Want, now: number): void {
     if (this.#tipOf(want.log) === undefined) return
     const pending = this.#pending.get(peer) ?? new Map<string, PendingWant>()
@@ -45,7 +45,7 @@ export class PendingWants {
     this.#pending.delete(peer)
   }
 
-  /** The oldest WANT of a peer that can be answered now. One for entries beyond the tip waits for them. */
+  /** Dequeues a peer's oldest WANT that can be answered now. A WANT for entries beyond the tip stays queued until they exist. */
   take(peer: Uuid): PendingWant | undefined {
     const pending = this.#pending.get(peer) ?? new Map<string, PendingWant>()
     for (const [key, want] of pending) {
@@ -60,17 +60,17 @@ export class PendingWants {
 
 /** The progress of readers or keepers in one log. */
 interface Share {
-  /** The highest number that they have finished, perhaps without having it. */
+  /** The highest entry number that these readers or keepers have finished, even if they skipped or deleted that entry. */
   readonly reached: number
   readonly held: readonly Range[]
 }
 
-/** How far other nodes have fetched the own logs. A puller asks for entries only when it has finished those before. */
+/** Tracks how far other nodes have fetched this node's logs. A WANT implies that its sender has finished all earlier entries. */
 export class FetchProgress {
   readonly #asked = new RecentMap<string, number>(PROGRESS_MAX)
-  /** For each log: all readers together, and those of each name. */
+  /** The readers' progress in each log, both for all readers together and for each reader name. */
   readonly #read = new RecentMap<string, Share>(PROGRESS_MAX)
-  /** Only the latest WANT of a keeper counts, because it may delete what it had. */
+  /** Each keeper's progress in each log. Only its latest WANT is used, because a keeper may delete entries that it once had. */
   readonly #kept = new RecentMap<string, Share & { log: string; name: string }>(KEEPERS_MAX)
 
   /** For each log: the entries that any reader or keeper has ever fetched. */
@@ -101,9 +101,9 @@ export class FetchProgress {
   }
 
   /**
-   * The number up to which a log is fetched: by keepers and the reader `to`, or without `to` any reader (feeds.md 7.10).
-   * @param needed the numbers that one of them must have. The others may also be passed or deleted.
-   * @param acks those of these readers.
+   * The entry number up to which keepers and readers have fetched a log. If `to` is given, other readers are ignored (feeds.md 7.10).
+   * @param needed the entries that some keeper or reader must really have received. Other entries may have been skipped or deleted.
+   * @param acks the acknowledgements of the same readers.
    */
   reachedIn(
     { id, epochRanges }: Pick<HeldLog, 'id' | 'epochRanges'>,

@@ -23,9 +23,9 @@ const WHOLE_BRANCH_POSITIONS = 4
 const SHORT_EPOCH_RANGES = 8
 /** Only this many newest epoch ranges count as safe from thinning. */
 const SAFE_EPOCH_RANGES = 16
-/** From this many passed ranges on, the lowest may be merged from several, and so include handled entries (feeds.md 4.7). */
+/** Once a position has this many passed ranges, the lowest may be a merged range that includes handled entries (feeds.md 4.7). */
 const PASSED_MAX = 64
-/** How many passed ranges move to a branch position of their own at a time, and how many such branch positions an origin keeps. */
+/** SLICE: how many passed ranges are split off into an extra branch position at once. SLICES_MAX: the most such slices per origin. */
 const [SLICE, SLICES_MAX] = [PASSED_MAX - 1, 16]
 
 type OpenBranchPosition = { -readonly [Field in keyof BranchPosition]: BranchPosition[Field] }
@@ -33,17 +33,17 @@ type OpenBranchPosition = { -readonly [Field in keyof BranchPosition]: BranchPos
 /** Records numbers as finished. @param isPassed whether they were skipped without the handler. */
 export type Finish = (range: Range, isPassed: boolean) => void
 
-/** The callbacks that a full position uses to evict origins. */
+/** The callbacks with which a read position evicts origins when it exceeds its size limit. */
 export interface PositionWatcher {
   /** Whether a present node holds entries of the origin. */
   readonly isPresent: (origin: string) => boolean
   /** Returns the device of an origin. Eviction starts with the device that takes the most space (feeds.md 9.6). */
   readonly authorOf?: ((origin: string) => string) | undefined
-  /** The position has forgotten an origin whose entries may come again. */
+  /** Called when an origin was evicted whose entries may be delivered again. */
   readonly onDrop: (origin: string) => void
 }
 
-/** The branch positions of a reader. Forgetting one can repeat entries, and never loses one. */
+/** A reader's branch positions. Evicting a position can cause entries to be delivered twice, but never to be lost. */
 export class Position {
   watcher: PositionWatcher | undefined
   /** Origins and their branch positions are in LRU order. */
@@ -68,7 +68,7 @@ export class Position {
     return [...this.#transient]
   }
 
-  /** The writer of an open origin has no disk, so the origin ends when the writer closes its feed. */
+  /** Marks an open origin as transient: its writer has no disk, so the origin ends when the writer closes the feed. */
   handleTransient(origin: string): void {
     this.#transient.delete(origin)
     this.#transient.add(origin)
@@ -240,7 +240,7 @@ export function isSurelyPassed({ passed }: BranchPosition, number: number): bool
 }
 
 /**
- * Copies into a branch position what other branch positions have finished of its history up to `last`, so that it does not depend on them.
+ * Copies the entries up to `last` that `others` have finished in this history into `branchPosition`, so that it no longer depends on them.
  */
 function inherit(
   branchPosition: OpenBranchPosition,

@@ -43,7 +43,7 @@ export class Bookmark {
       : { parts: this.#parts.map(savedOf), start, isForgotten }
   }
 
-  /** Switches to this name. A new name inherits the latest position, unless that skipped entries addressed to it (feeds.md 4.6). */
+  /** Switches to this name. A new name inherits the latest position, unless entries for the new name were skipped (feeds.md 4.6). */
   use(name: string): Position {
     const [latest] = this.#parts
     const inherits = latest?.skipped?.has(name) === false
@@ -61,7 +61,7 @@ export class Bookmark {
     if ((part.skipped?.add(to).size ?? 0) > SKIPPED_MAX) part.skipped = undefined
   }
 
-  /** Whether the folder may have skipped entries for its present name under a former one. */
+  /** Whether entries addressed to the node's current name may have been skipped while it read under a former name. */
   get hasSkippedOwn(): boolean {
     const [latest, ...former] = this.#parts
     return former.some(({ skipped }) => skipped?.has((latest as Part).name) ?? true)

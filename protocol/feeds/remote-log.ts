@@ -29,7 +29,7 @@ export interface Step {
   readonly from: number
 }
 
-/** The end of a grace period, and the lost numbers for which one has already been started. */
+/** A grace period: when it ends, and the lost entries that have already triggered a grace period. */
 export interface Grace {
   readonly endsAt: number
   readonly lost: readonly Range[]
@@ -40,9 +40,9 @@ export class RemoteLog {
   #log: HeldLog
   #epochRanges: readonly EpochRange[]
   readonly #learnt = new RecentMap<string, EpochRange>(LEARNT_EPOCH_RANGES_MAX)
-  /** It only grows, or a long series of probes would begin again before its end. */
+  /** The entry numbers already probed. Never shrinks, or a long series of probes could restart before it finishes. */
   #probed: readonly Range[] = []
-  /** It only grows, so that a present log is read once even if the position forgets it. */
+  /** The finished entry numbers. Never shrinks, so that an available log is read only once, even if the read position evicts it. */
   #finished: readonly Range[] = []
   #presumed: readonly Range[] = []
   #grace: Grace
@@ -170,7 +170,7 @@ export class RemoteLog {
     this.#epochRanges = withEpochRanges(log.epochRanges, learnt)
   }
 
-  /** The highest number whose epoch range could show that a branch position has finished some of `wanted` (feeds.md 4.2). */
+  /** The highest entry number to probe: its epoch range could reveal that some of `wanted` is already finished (feeds.md 4.2). */
   #probeFor(
     branchPositions: readonly BranchPosition[],
     wanted: readonly Range[],
@@ -202,7 +202,7 @@ export class RemoteLog {
     )
   }
 
-  /** The lowest number that follows a finished one, or begins an epoch (feeds.md 5.1). */
+  /** The next step of an in-order read: from the lowest due entry that follows a finished entry or begins an epoch (feeds.md 5.1). */
   #inOrder(due: readonly Range[], now: number): Step | undefined {
     for (const { first, last } of due) {
       if (first === 1 || rangeAt(this.#presumed, first - 1)) return { kind: 'fetch', from: first }

@@ -35,7 +35,7 @@ const [HAS_START, IS_FORGOTTEN, HAS_TRANSIENT] = [1, 2, 4]
 export interface SavedPart {
   /** The name of the node, or its stable id if it has no name of its own. */
   readonly name: string
-  /** The nodes whose entries it has skipped. Undefined if they are unknown. */
+  /** The recipient names of the addressed entries that the reader has skipped. Undefined if unknown. */
   readonly skipped: readonly string[] | undefined
   readonly origins: readonly (readonly [string, readonly BranchPosition[]])[]
   /** The origins whose writers have no disk. */

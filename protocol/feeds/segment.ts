@@ -31,7 +31,7 @@ export interface Header extends Provenance {
   readonly epochRanges: readonly EpochRange[]
 }
 
-/** A batch, with the age that it had at its stamp. */
+/** A stored batch. Its age is as of `stamp`. */
 export interface StoredBatch extends Provenance {
   readonly batch: Batch
 }
@@ -124,7 +124,7 @@ export function bytesOfBatch({ entries }: Pick<Batch, 'entries'>): number {
   return entries.reduce((sum, entry) => sum + bytesOfEntry(entry), BATCH_OVERHEAD_BYTES)
 }
 
-/** How many entries from `start` on fit into so many bytes. At least one. */
+/** How many entries from `start` on fit into `bytesMax`. At least one. */
 export function countFitting(entries: readonly Entry[], start: number, bytesMax: number): number {
   let end = start
   for (let bytes = 0; end < entries.length; end++) {
@@ -134,7 +134,7 @@ export function countFitting(entries: readonly Entry[], start: number, bytesMax:
   return Math.max(1, end - start)
 }
 
-/** Divides a batch into batches whose entries fit into so many bytes, or that have one entry. */
+/** Splits a batch into batches whose entries fit into `bytesMax`. A larger entry gets a batch of its own. */
 export function splitBatch(batch: Batch, bytesMax: number): Batch[] {
   const parts: Batch[] = []
   for (let start = 0; start < batch.entries.length; ) {

@@ -30,7 +30,7 @@ export function readAncestry(value: unknown): Ancestry | undefined {
   return isRight ? joinAncestries([value as Ancestry]) : undefined
 }
 
-/** The `at` up to which the ancestry of a version covers `other`, if it lists its id. */
+/** The `at` that a version's ancestry lists for the id of `other`. Undefined if that id is not listed. */
 export function coveredAt(
   { replaces }: VersionMetadata,
   other: VersionMetadata,

@@ -7,9 +7,9 @@ export const DEBOUNCE_MS = 2_000
 const UNSTABLE_MS = 8_000
 /** A version is offered after this time, also if other entries change all the time. */
 const WAIT_MS_MAX = 60_000
-/** A file that grows faster counts as a copy in progress. At this rate, a log would have 1.4 GB after a day. */
+/** A file that grows faster than this counts as a copy in progress. At this rate, a log file would reach 1.4 GB in a day. */
 const COPY_BYTES_PER_MS = 16
-/** How long files can count as copies in progress, because a recording looks like a copy that never ends. */
+/** The longest time that files are treated as copies in progress. Limited because a recording looks like a copy that never ends. */
 const COPY_MS_MAX = 1_800_000
 
 /** The reason for leaving out a file that has no version to offer, such as a log. */
@@ -25,7 +25,7 @@ interface Change {
   /** When it last changed. */
   at: number
   isUnstable: boolean
-  /** Its smallest size since just before the change, and its last one. */
+  /** The entry's smallest size since just before the change, and its latest size. */
   size?: { readonly bytesMin: number; readonly bytes: number }
 }
 
@@ -92,7 +92,7 @@ export class ChangeDebouncer {
     return isDue
   }
 
-  /** Whether a change has waited too long for the others to end. */
+  /** Whether a change has waited too long for other entries to stop changing. */
   isOverdue(now: number): boolean {
     return now - (this.#waitingSince ?? now) >= WAIT_MS_MAX
   }
@@ -117,7 +117,7 @@ export class ChangeDebouncer {
   }
 }
 
-/** Whether an entry has just appeared, or grows fast. */
+/** Whether an entry looks like a copy in progress: it has just appeared, or it grows fast. */
 function isCopy({ since, size }: Change, now: number): boolean {
   if (size === undefined) return false
   if (size.bytesMin === 0 && now - since < UNSTABLE_MS) return true

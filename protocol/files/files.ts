@@ -139,7 +139,7 @@ export interface OfferValue {
   readonly held: number
   /** Whether the node waits for free disk space. */
   readonly full: boolean
-  /** Absent if the version is plain itself. A node that fetches the version repeats this. */
+  /** The subset that earlier versions of Lyre can fetch. Absent if the version is plain itself. Fetching nodes announce it too. */
   readonly plain?: PlainVersion | undefined
   /** Absent if a node with an older release of Lyre has published or relayed the version. */
   readonly replaces?: Ancestry | undefined
@@ -202,7 +202,7 @@ export function encodePlainManifest(manifest: Content): Uint8Array {
   return writeFiles(new Writer().u8(PLAIN), manifest).finish()
 }
 
-/** A view of the plain manifest in a correct one of either kind. */
+/** Returns a view of the plain manifest within a valid manifest, whether whole or plain. */
 export function plainManifestIn(encoded: Uint8Array): Uint8Array {
   const reader = new Reader(encoded, GRAMMAR)
   return reader.u8() === PLAIN ? encoded : reader.bytes(reader.u32())
@@ -300,7 +300,7 @@ function writeAttributes(writer: Writer, { mode, modifiedAt }: Attributes): void
   if (hasDate) writer.u64(Math.abs(modifiedAt))
 }
 
-/** Adds the attributes to `entry`. A copy with other fields would take several times the memory. */
+/** Reads the attributes into `entry` in place, because an extended copy would take several times the memory. */
 function readAttributes<Entry extends object>(reader: Reader, entry: Entry): Entry & Attributes {
   const whole: Entry & { mode?: number; modifiedAt?: number } = entry
   const flags = reader.u16()
@@ -322,7 +322,7 @@ export function sizeOf(files: readonly FileEntry[]): Omit<PlainVersion, 'id'> {
   return size
 }
 
-/** Users agree to the sizes in an offer. @throws WireError if the manifest has other ones (files.md 2.7). */
+/** Checks the manifest against the offer's file count and size, which the user accepted. @throws WireError on a mismatch (files.md 2.7). */
 export function checkSizes(
   { files }: Pick<Manifest, 'files'>,
   offer: Pick<OfferValue, 'files' | 'bytes'>,
@@ -379,7 +379,7 @@ function readOpenOffer(value: unknown): OfferValue | undefined {
   return inner && plain.pieces <= inner.pieces ? { ...common, ...inner, plain } : undefined
 }
 
-/** The live value of an offer. Earlier versions of Lyre must not take a release unless it is open (releases.md 3.2). */
+/** The live value of an offer. A release that is not `open` is hidden, so that earlier versions of Lyre ignore it (releases.md 3.2). */
 export function writeOffer(value: OfferValue, pieceSet: PieceSet): object {
   const written = writeOpenOffer(value, pieceSet)
   return (value.release?.stage ?? 'open') === 'open' ? written : { hidden: written }
@@ -404,7 +404,7 @@ function readVersion(value: unknown): (PlainVersion & { readonly held: number })
   return { id, files, bytes, pieces, held }
 }
 
-/** Whether one version of an offer replaces another one. A plain version never replaces its whole (files.md 2.6 and 2.9). */
+/** Whether `one` replaces `other`. A plain version never replaces the whole version that contains it (files.md 2.6 and 2.9). */
 export function isNewer(one: OfferValue, other: OfferValue): boolean {
   if (one.id === other.plain?.id) return false
   return one.plain?.id === other.id || isLater(one, other)

@@ -9,7 +9,7 @@ const KEY_START = 'lyre/fleet/'
 export const FLEET_SUBSCRIPTION = `${KEY_START}*`
 const STATES: readonly FleetState[] = ['fetching', 'trying', 'done', 'failed']
 const ID = /^[0-9a-f]{64}$/
-/** All live values of a node share one limit. */
+/** The most failed entries in a status. Few, because all live values of a node share one size limit. */
 const ENTRIES_MAX = 5
 const REASON_LENGTH_MAX = 300
 const ENTRY_LENGTH_MAX = 150
@@ -28,7 +28,7 @@ export interface FleetStatus {
   readonly state: FleetState
   /** The version that the state is about. */
   readonly id: OfferId
-  /** The whole version that the node has. */
+  /** The version of which the node has a complete copy. It may be an earlier one. */
   readonly has?: OfferId | undefined
   /** A hash of the path of the folder into which the node writes. It is the same after a restart. */
   readonly place?: number | undefined
@@ -42,7 +42,7 @@ export interface FleetStatus {
   readonly more?: number | undefined
 }
 
-/** The key of the status that belongs to the key of an offer. Both have the same length. */
+/** The status key for an offer key. Both keys have the same length. */
 export function statusKey(offerKey: string): string {
   return `${KEY_START}${seriesOf(offerKey)}/${groupOfOffer(offerKey)}`
 }
@@ -89,7 +89,7 @@ function isEntry(value: unknown): value is FailedEntry {
   return typeof name === 'string' && typeof reason === 'string'
 }
 
-/** Leaves out the middle, because a path ends with the name of its file. */
+/** Shortens a text by cutting out the middle, so that a path keeps its file name. */
 function shorten(text: string, lengthMax: number): string {
   if (text.length <= lengthMax) return text
   const half = lengthMax / 2

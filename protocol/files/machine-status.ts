@@ -5,7 +5,7 @@ import { type OfferId, type OfferValue, readOffer, type SeriesId } from './files
 import { isData, isDeployId, readReason, readStage, type Stage } from './releases.ts'
 import { type Proof, readProof } from './signatures.ts'
 
-/** It has the prefix of offer keys, so all nodes that use files get the value. Earlier versions of Lyre ignore it. */
+/** A machine's key. It starts like an offer key, so all nodes that use files receive the value. Earlier versions of Lyre ignore it. */
 const KEY = /^lyre\/files\/machine-[\da-f]{8}\/(.+)$/s
 const PACKAGES_KEY = /^lyre\/files\/packages-[\da-f]{8}\/(.+)$/s
 const SERIES = /^[\da-f]{32}$/
@@ -44,7 +44,7 @@ export interface AsideSummary {
   /** The names of the first entries. */
   readonly names: readonly string[]
   readonly count: number
-  /** Why the first one was moved. */
+  /** Why the first entry was moved. */
   readonly reason: string
 }
 
@@ -52,7 +52,7 @@ export interface AsideSummary {
 export interface Answer {
   readonly mark: string
   readonly state: MachineState
-  /** The stage that it has stored, if it runs the release. */
+  /** The release stage that the machine has stored, if it runs the release. */
   readonly stage?: Stage | undefined
   readonly reason?: string | undefined
   readonly aside?: AsideSummary | undefined
@@ -68,13 +68,13 @@ export interface MachineValue {
   readonly hasTrial: boolean
   readonly current?: KeptVersion | undefined
   readonly previous?: KeptVersion | undefined
-  /** The last release that a deploy has offered it. */
+  /** The last release that a deploy has offered to the machine. */
   readonly offered?: KeptVersion | undefined
-  /** The paths that its versions share. */
+  /** The data paths, which all versions on the machine share. */
   readonly data?: readonly string[] | undefined
   readonly answer?: Answer | undefined
   readonly stop?: Stop | undefined
-  /** Replay protection: a new version needs a higher `at` than this signed one. */
+  /** Replay protection: a new version needs a higher `at` than this proof has. */
   readonly floor?: Proof | undefined
 }
 

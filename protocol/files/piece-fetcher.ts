@@ -12,7 +12,7 @@ import { WantedPieces } from './wanted-pieces.ts'
 
 const HOLDER_BYTES_MAX = 2_097_152
 const OPEN_BYTES_MAX = 16_777_216
-/** Small pieces are limited by their number, because each request costs memory at the holder. */
+/** The most open requests per holder. Caps requests for small pieces, because each request costs the holder memory. */
 const HOLDER_REQUESTS_MAX = 64
 /** The most pieces that are requested or being written, because each write needs an open file. */
 const OPEN_MAX = 256
@@ -264,7 +264,7 @@ export class PieceFetcher {
     const slowest = this.#slowest()
     if (slowest === undefined || slowest.lateAt > now) return
     const { holder, other, piece, request } = slowest
-    // Record the holder as slow, or it would take the piece back.
+    // Record the previous holder as slow, or it would take the piece back.
     other.pieceMs = Math.max(other.pieceMs, now - request.at)
     this.#release(other, piece)
     this.#effects.push({ type: 'cancel', uuid: other.uuid, piece })
@@ -314,8 +314,8 @@ export class PieceFetcher {
   }
 
   /**
-   * The piece after the last one, because sequential disk access is faster: small files share a folder, and large pieces are contiguous.
-   * Among several holders, it matters more that a large piece is rare.
+   * The piece after the holder's last one, preferred because sequential disk access is faster: small files share a folder, and large
+   * pieces are contiguous. With several holders, large pieces are chosen rarest first instead.
    */
   #nextInRun(holder: PieceSource): number | undefined {
     const { lastPiece } = holder

@@ -3,7 +3,7 @@
 
 import { isSafeName } from './file-names.ts'
 
-/** How many data paths a release can name, and how long they may be together. Each holder repeats them in a live value. */
+/** The most data paths in a release, and their maximum total length. Limited because each holder repeats them in a live value. */
 export const DATA_MAX = { paths: 32, length: 2_048 }
 /** How many machines a rollout can let update at the same time. */
 export const TURN_MAX = 64
@@ -71,7 +71,7 @@ export function laterOf(one: Release, other: Release | undefined): Release {
   return other && isLaterStage(other.stage, one.stage) ? other : one
 }
 
-/** Whether a value is a list of data paths within the limits. Each lies below a folder at the top. */
+/** Whether a value is a list of data paths within the limits. Each path must be inside a top-level folder. */
 export function isData(value: unknown): value is string[] {
   const isPath = (path: unknown): boolean =>
     typeof path === 'string' && /\/./.test(path) && isSafeName(path.replace(/\/$/, ''))

@@ -8,7 +8,7 @@ import type { KeptVersion, MachineValue } from './machine-status.ts'
 export type MachineVersions = Pick<MachineValue, 'current' | 'previous' | 'offered' | 'stop'>
 
 /**
- * The last version that the fleet ran before the latest one, which may have reached no machine (releases.md 4.3).
+ * The rollback target: the last version that the fleet ran before the latest, even if the latest reached no machine (releases.md 4.3).
  * @param offers supply the stages that machines with an earlier Lyre do not report.
  * @returns undefined if no machine can serve it.
  */

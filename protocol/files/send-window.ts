@@ -58,7 +58,7 @@ export class SendWindow {
     }
   }
 
-  /** Restarts with a window of one part, because our own queued parts inflate the round-trip time. */
+  /** Starts a new measurement of the minimum round-trip time. Shrinks the window to one part, as queued parts inflate that time. */
   #measureAgain(now: number): void {
     this.#formerMs = this.#shortestMs
     this.#shortestMs = Number.POSITIVE_INFINITY

@@ -30,7 +30,7 @@ export interface Proof {
   readonly terms: string
 }
 
-/** A proof with the signed values of the metadata that can change while a version is offered. */
+/** A proof, plus the signed metadata that can change while the version is offered. */
 export interface SignedFacts extends Proof {
   readonly from: string
   readonly replaces: Ancestry
@@ -120,7 +120,7 @@ export function laterSigned(one: SignedFacts, other: SignedFacts | undefined): S
   return namesAll ? one : other
 }
 
-/** The highest proof of each signer, after a fetcher has taken another version (signatures.md 3.1). */
+/** Adds the proof of a newly fetched version. Keeps only the proof with the highest `at` per signer (signatures.md 3.1). */
 export function withProof(proofs: readonly Proof[], taken: Proof | undefined): readonly Proof[] {
   const proof = readProof(taken)
   if (proof === undefined) return proofs
@@ -137,9 +137,9 @@ export function floorOf(
 }
 
 /**
- * Whether a publisher may exceed the `at` of another device. Without a limit, a stolen device could drive `at` to the largest safe
- * integer, which no version could exceed after the revocation. The limit grows with the clock, so that two publishers can still
- * replace each other's versions above AT_FREE (signatures.md 3.2).
+ * Whether another device's `at` is low enough that a publisher may exceed it. Without a limit, a stolen device could drive `at` to the
+ * largest safe integer, which no version could exceed after the revocation. The limit grows with the clock, so that two publishers can
+ * still replace each other's versions above AT_FREE (signatures.md 3.2).
  */
 export function isWithinReach(at: number, wallMs: number): boolean {
   return at <= AT_FREE + Math.max(0, wallMs)

@@ -51,7 +51,7 @@ function follow(
     const next = ahead.pop()
     if (next === undefined) return undefined
     if (next === '..') {
-      // The receiver may have a link of its own under a name that the offer lacks.
+      // Refuse `..` below a folder that the offer lacks, because the receiver may have its own symlink there.
       if (!folders.has(place)) return UNKNOWN
       place = parentOf(place)
     } else if (next !== '' && next !== '.') place = `${place}/${next}`

@@ -55,7 +55,7 @@ export interface Candidate {
   readonly value: OfferValue
 }
 
-/** A stored version, with all that the node has learnt about it since. */
+/** A stored version, merged with the metadata that the node has learnt since it was stored. */
 export function metadataOf(
   known: KnownOffers,
   key: string,
@@ -86,7 +86,7 @@ export function floorAt(
   return signatures.floorOf(name, 'update', proofs)?.at ?? -1
 }
 
-/** The failure of a version on this machine. A new deploy of the same files tries them again. */
+/** Why this version failed on this machine, if it did. A new deploy of the same files is not affected, so they are tried again. */
 export function failureIn(
   { failed }: UpdateState,
   { id, release }: OfferValue,
@@ -115,17 +115,17 @@ export function choose(
   if (!isKnown && value.at <= floor) return { verdict: 'outdated' }
   if (isHere) return { verdict: 'same' }
   if (value.id === current?.plainId) return { verdict: 'outdated' }
-  // The versions of two shares have no order, so only a publisher that is here can replace the folder.
+  // Versions from two different shares cannot be ordered, so only a connected publisher can replace the folder.
   if (key !== state.key && value.release === undefined) {
     return { verdict: !hasPublisher ? 'outdated' : overwrite ? 'take' : 'foreign' }
   }
   if (hasPublisher && isTrusted(value, current)) return { verdict: 'take' }
-  // The state is lost, so the version that is visible may be the later one.
+  // If the stored state was lost, the active version may be newer than the offered one.
   const isUnknown = current?.at === 0 && current.id !== FOUND.id && idOf(current) === undefined
   if (isUnknown && !hasPublisher) return { verdict: 'conflict', rival: current }
   const valid = isUnauthorized(known, state, state.current) ? undefined : current
   if (valid !== undefined && replaces(valid, value)) return { verdict: 'outdated' }
-  // This machine may never have had the versions that its own has replaced, and so has no proof of them.
+  // Also check the current version's ancestry: this machine may never have run those ancestors, and then has no proof for them.
   const isNamed = current !== undefined && value.at <= (coveredAt(current, value) ?? -1)
   if (valid !== current && isNamed && !hasPublisher) return { verdict: 'outdated' }
   const others: VersionMetadata[] = [
@@ -149,8 +149,8 @@ function hasTurn(known: KnownOffers, key: string, announced: OfferValue): boolea
 }
 
 /**
- * A publisher with an earlier Lyre sends no ancestry, so it is trusted for being connected. But if it has only answered our version
- * with the next `at`, its user has left it running by mistake, and does not want a rollback.
+ * Whether to take a version from a connected publisher with an earlier Lyre, which sends no ancestry. Not if it merely outbid our version
+ * with the next `at`: then it was left running by mistake, and its user does not want a rollback.
  */
 function isTrusted(value: OfferValue, current: VersionMetadata | undefined): boolean {
   if (value.replaces !== undefined) return false

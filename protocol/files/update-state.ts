@@ -45,7 +45,7 @@ export function localVersionOf(
   return { id, plainId: plain?.id, at, replaces, isLocal: true }
 }
 
-/** Only a version whose manifest was known has a whole id. */
+/** The full offer id of a version. Undefined if its manifest was never known. */
 export function idOf({ id }: Version): OfferId | undefined {
   return id.length === 64 ? id : undefined
 }
@@ -76,7 +76,7 @@ export interface Pending {
   readonly leftOut: readonly string[]
   /** The data paths of the version, if its release withdraws some (`notData`). */
   readonly data?: readonly string[] | undefined
-  /** The options with which the switch began. Only an updater that has them may end it. */
+  /** The updater options that were set when the switch began. Only an updater with these options may finish the switch. */
   readonly needs?: readonly ('trial' | 'check')[] | undefined
   /** Set for a rollback from a version that could not become visible. It does not count as failed. */
   readonly isUntried?: true | undefined
@@ -100,7 +100,7 @@ export interface UpdateState {
   readonly retired?: readonly string[] | undefined
   /** Local files that existed before the first deploy. They are carried over to each new active version that does not ship them. */
   readonly carried?: readonly string[] | undefined
-  /** Set if the node has learnt the current version's release from peers, until its local entries are listed in `carried`. */
+  /** Set when the node learns from peers that its current version is a release. Cleared once the local entries are listed in `carried`. */
   readonly inherits?: true | undefined
   /** Set before missing files are restored, and cleared when the version has been started and checked with them. */
   readonly needsStart?: true | undefined
@@ -125,7 +125,7 @@ export function failureOf({ failed }: UpdateState, id: string): string | undefin
   return failed.find((version) => version.id === id || version.plainId === id)?.reason
 }
 
-/** Whether all local entries still move along, because the machine has applied no release. */
+/** Whether all local entries are carried over to the next version. True until the machine has applied a release. */
 export function carriesAll({ current, inherits }: UpdateState): boolean {
   return inherits === true || current?.release === undefined
 }

@@ -19,7 +19,7 @@ const ANCESTRY_WAIT_MS = 10_000
 const RETRY_MS_MIN = 30_000
 const RETRY_MS_MAX = 3_600_000
 
-/** Why an offer waits. `unfinished`: its publisher has files that still change. `plain`: peers have it without links and modes. */
+/** Why an offer is delayed. `unfinished`: the publisher's files are still changing. `plain`: peers have it without links and modes. */
 export type Delay = 'turn' | 'unfinished' | 'plain'
 
 /** How a step has failed. `halted`: the offer may no longer be taken. `superseded`: another offer has come. */
@@ -56,7 +56,7 @@ export interface UpdateContext<Offer> {
   onDue(): void
 }
 
-/** The decisions of one updater. It works in rounds, each of which brings the folder as far as it can go for now. */
+/** The state machine of one updater. It works in rounds. Each round updates the folder as far as is currently possible. */
 export class UpdateMachine<Offer> {
   readonly #context: UpdateContext<Offer>
   /** The latest offer, until it is done or has failed its trial. */
@@ -92,7 +92,7 @@ export class UpdateMachine<Offer> {
     return this.#isDue
   }
 
-  /** The program has accepted an offer. Without an argument, the machine checks its state and the last offer again. */
+  /** Call it when the program has accepted an offer. Without an argument, it rechecks the stored state and the last offer. */
   handleOffer(offer: Offer | undefined = this.#wanted): void {
     if (offer !== undefined && this.#prefersWanted(offer)) return
     this.#wanted = offer
@@ -102,13 +102,13 @@ export class UpdateMachine<Offer> {
     this.#wake()
   }
 
-  /** Whether changes of the offers with this key concern the folder. */
+  /** Whether the updater follows the offers with this key. */
   follows(key: string): boolean {
     const { state, describe } = this.#context
     return key === state().key || key === (this.#wanted && describe(this.#wanted).key)
   }
 
-  /** The holders of an offer that it follows have changed. */
+  /** Call it when the holders of a followed offer have changed. */
   handleHolders(): void {
     const wanted = this.#wanted
     if (wanted !== undefined && this.#deferral !== undefined) {
@@ -121,7 +121,7 @@ export class UpdateMachine<Offer> {
 
   /** The list of devices has changed. */
   handleList(): void {
-    // Reset it, because a version whose signer has lost its right must not block later ones.
+    // Reset the highest handled `at`, so that a version whose signer has lost its right cannot block later versions.
     this.#handledAt = -1
     this.handleHolders()
     this.#wake()
@@ -200,7 +200,7 @@ export class UpdateMachine<Offer> {
     const { at } = this.#valueOf(offer)
     yield { kind: 'chosen', offer, choice }
     if (verdict === 'take' || verdict === 'same') {
-      // Peers offer the current version again when a later one has failed.
+      // Ignore a repeated offer of the current version. Peers offer it again when a later version has failed.
       if (verdict === 'same' && at <= this.#handledAt) return undefined
       yield { kind: 'fetching' }
       yield { kind: 'list', offer }
@@ -248,7 +248,7 @@ export class UpdateMachine<Offer> {
     yield { kind: 'replace', offer }
   }
 
-  /** Why an offer may be only a part of a version, if it may (updater.md 2.3). */
+  /** Why an offer may be incomplete and has to wait. Undefined if it is complete (updater.md 2.3). */
   #delayOf(offer: Offer): Delay | undefined {
     const { state, describe, isUnfinished } = this.#context
     if (isUnfinished(offer)) return 'unfinished'
@@ -275,7 +275,7 @@ export class UpdateMachine<Offer> {
     const { known, onRelease } = this.#context
     const value = this.#valueOf(offer)
     const hasPublisher = this.#hasPublisher(offer)
-    // After a release has stopped, peers offer the previous one again. But the publisher of the stopped one still waits for our answer.
+    // Ignore peers' offers while the last release's publisher waits for our answer. After a stop, peers re-offer the previous release.
     const isAwaited = known.keys().some((key) => known.hasPublisher(key, this.#offered?.id ?? ''))
     if (value.release === undefined || (isAwaited && !hasPublisher)) return
     if (hasPublisher || value.at > (this.offered?.at ?? 0)) {
@@ -284,7 +284,7 @@ export class UpdateMachine<Offer> {
     onRelease(value.release.mark)
   }
 
-  /** Peers may offer the application in several series, whose offers come in any order (updater.md 2.1). */
+  /** Whether to keep `#wanted` and ignore `offer`. An application's offers in different series can arrive in any order (updater.md 2.1). */
   #prefersWanted(offer: Offer): boolean {
     const { describe, hasPeers } = this.#context
     const wanted = this.#wanted

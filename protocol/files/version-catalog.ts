@@ -25,7 +25,7 @@ export class VersionCatalog {
   readonly #stops = new RecentMap<string, Stop>(KNOWN_MAX)
   readonly #isEnforced: () => boolean
 
-  /** @param isEnforced whether the facts of a signed version come from its signer alone (signatures.md 2.3). */
+  /** @param isEnforced whether only the signer of a signed version is trusted for its metadata (signatures.md 2.3). */
   constructor(isEnforced = (): boolean => false) {
     this.#isEnforced = isEnforced
   }
@@ -56,7 +56,7 @@ export class VersionCatalog {
     })
   }
 
-  /** Adds known metadata to peers' offers. Drops a copy relayed by an earlier Lyre if a better description is known (releases.md 3.5). */
+  /** Adds known metadata to peers' offers. Drops offers without ancestry whose version is known with more metadata (releases.md 3.5). */
   versionsIn(key: string, announced: readonly OfferValue[]): OfferValue[] {
     const all = announced.map((value) => this.complete(key, value))
     if (all.every(({ replaces }) => replaces !== undefined)) return all

@@ -39,7 +39,7 @@ export abstract class Contender {
     this.renewalMs = config.leaseMs / RENEWALS
   }
 
-  /** The term that it holds as of the last input. */
+  /** The term that this contender holds, and when its lease ends, as of the last input. */
   get lease(): { readonly term: number; readonly endsAt: number } | undefined {
     const { won, leaseEndsAt: endsAt } = this
     return won === undefined || endsAt === undefined ? undefined : { term: won.term, endsAt }

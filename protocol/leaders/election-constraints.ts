@@ -15,9 +15,9 @@ import { type Member, takeCensus, vouchedTerm } from './members.ts'
 
 /** The constraints on a contender that come from the members' live values, not from election messages. */
 export interface Outlook {
-  /** The highest term that it has seen. */
+  /** The highest term that this node has seen. */
   readonly term: number
-  /** Whether it must not begin a term, because nodes with another configuration have priority. */
+  /** Whether the contender must not begin a term, because nodes with another configuration have priority. */
   readonly isBarred: boolean
   /** Whether a node with another election configuration leads. */
   readonly hasRival: boolean
@@ -28,7 +28,7 @@ export class OutlookTracker {
   readonly #config: ElectionConfig
   #term = 0
   #isOutranked = false
-  /** How long the work of the rivals that lead may take to end. Undefined if none leads. */
+  /** How long a leader with another configuration may need to stop its work. Undefined if there is no such leader. */
   #rivalGraceMs: number | undefined
   #graceEndsAt = -NEVER
 
@@ -41,7 +41,7 @@ export class OutlookTracker {
     this.#term = Math.max(this.#term, term)
   }
 
-  /** A node of the role, or a fence, names this term. */
+  /** Records a term that a node of the role, or a fence, has published. */
   handleTerm(term: number): void {
     if (isInReach(term, this.#term)) this.#term = Math.max(this.#term, term)
   }
@@ -67,7 +67,7 @@ export class OutlookTracker {
   }
 }
 
-/** Whether two nodes accept each other's messages. Without voters, giving way is always better than having two leaders. */
+/** Whether two nodes accept each other's messages. Nodes without voters always do, because yielding is better than having two leaders. */
 export function canShareRole(one: ElectionConfig, other: ElectionConfig): boolean {
   return (one.voters.length === 0 && other.voters.length === 0) || isSameConfig(one, other)
 }

@@ -23,7 +23,7 @@ export const RENEWALS = 5
 export const PAUSE_MAX_MS = 300
 /** The highest valid term. It leaves headroom below 2^53, so that terms stay safe integers. */
 export const TERM_MAX = 9e15
-/** How far one message or value can raise the known term. Elections need decades for that. */
+/** The most that one message or value can raise the known term. Real elections would take decades to raise it this far. */
 export const TERM_STEP_MAX = 2 ** 32
 
 /** What all nodes of a role have to agree on. */
@@ -35,7 +35,7 @@ export interface ElectionConfig {
 
 /** One attempt to lead, and the term that may follow from it. */
 export interface Claim {
-  /** Random, so that a node that restarts with its uuid, or a copy of it, inherits no promise. */
+  /** A random id, so that promises do not carry over to a restarted or cloned node with the same uuid. */
   readonly id: number
   readonly term: number
 }

@@ -16,21 +16,21 @@ import {
 } from './leaders.ts'
 import type { Sender } from './members.ts'
 
-/** How many leases the first ASK waits for the disks of the voters. */
+/** How long the first ASK waits for the voters to save it to disk, in multiples of `leaseMs`. */
 const PATIENCE_LEASES = 2
 
 /** A claim, from its ASK until its RELEASE. */
 interface Attempt {
   readonly claim: Claim
-  /** By round: when the lease ends if a majority grants it. Past instants are removed. */
+  /** By round: when the lease would end if a majority granted that round. Expired rounds are removed. */
   readonly requests: Map<number, number>
-  /** By voter: that instant for the last round that it has granted. */
+  /** By voter: when the lease of the last round that the voter has granted ends. */
   readonly grants: Map<string, number>
   /** The voters that have the claim on their disks. */
   readonly savers: Set<string>
   readonly refusers: Set<string>
   readonly askedAt: number
-  /** The end of the lease, or before the first grants, of the wait for them. */
+  /** When the lease ends. Before the first grants, the deadline for them. */
   endsAt: number
   round: number
 }
@@ -39,9 +39,9 @@ interface Attempt {
 export class MajorityContender extends Contender {
   /** By voter: when it can vote again, according to its answer to the last PROBE. */
   readonly #freeAt = new Map<string, number>()
-  /** The highest term in these answers. */
+  /** The highest term in the answers to the last PROBE. */
   #term = 0
-  /** Whether the answers are recent enough for an ASK. */
+  /** Whether the answers to the last PROBE are recent enough for an ASK. */
   #isProbing = false
   #attempt: Attempt | undefined
   /** How many attempts since the last victory have timed out waiting for the voters' disks. Each doubles the timeout. */
@@ -123,7 +123,7 @@ export class MajorityContender extends Contender {
     this.send('voters', { type: 'ask', claim })
   }
 
-  /** Renewals keep rivals away while the voters save the claim, which may take longer than a lease. */
+  /** Keeps renewing a claim, to hold off rivals while the voters save it. Saving may take longer than a lease. */
   #keepAsking(attempt: Attempt, now: number): void {
     const patienceMs = PATIENCE_LEASES * this.config.leaseMs * 2 ** this.#timeoutCount
     if (this.#isHopeless(attempt, now)) this.begin(now)
@@ -165,11 +165,11 @@ export class MajorityContender extends Contender {
     if (this.won !== undefined) return
     this.won = claim
     this.#timeoutCount = 0
-    // The disks of the voters may have used up much of the first lease.
+    // Renew at once, because the voters' disk writes may have used up much of the first lease.
     this.#renew(attempt, now)
   }
 
-  /** It does not wait for voters that have not answered the PROBE, because they may be without power. */
+  /** Starts over if the voters that answered the PROBE can no longer form a majority. Silent voters may be powered off. */
   #handleRefusal({ refusers }: Attempt, name: string, now: number): void {
     refusers.add(name)
     const remaining = [...this.#freeAt.keys()].filter((voter) => !refusers.has(voter))

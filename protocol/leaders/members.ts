@@ -4,7 +4,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import { type ElectionConfig, isSameConfig, isTerm, majorityOf, VOTERS_MAX } from './leaders.ts'
 
-/** Voters can vouch for terms up to this one. It leaves headroom for a million steps of TERM_STEP_MAX. */
+/** The highest term that voters can vouch for. It leaves headroom for a million steps of TERM_STEP_MAX. */
 const VOUCHED_TERM_MAX = 2 ** 52
 
 /** Who has sent a message. */
@@ -57,8 +57,8 @@ export function termIn(value: unknown): number {
 }
 
 /**
- * The highest term that more than half of the voters with a term have reached, or 0. A node that is far behind catches up with it.
- * A majority of the voters has to be here, so that the first one that a node meets does not decide alone.
+ * The highest term reached by more than half of the voters that have a term, or 0. A node that is far behind jumps to this term. Requires a
+ * majority of the voters to be connected, so that the first voter to connect does not decide alone.
  */
 export function vouchedTerm(config: ElectionConfig, members: readonly Member[]): number {
   const voters = config.voters.flatMap((voter) => {

@@ -5,18 +5,18 @@ import { fromUtf8, isEqual, utf8 } from '../base/bytes.ts'
 import { type Claim, isTerm } from './leaders.ts'
 
 const VERSION = 1
-/** All versions of a file have one size, so that a full disk can still overwrite it. */
+/** Lines are padded to this size, so that a vote file never grows and can be overwritten even on a full disk. */
 const LINE_BYTES = 128
 
 /** What a voter has to know after a restart. */
 export interface Vote {
   /** The last claim that it has saved. Its term is 0 before the first. */
   readonly claim: Claim
-  /** No promise that may still hold is longer. */
+  /** The longest duration of any promise that may still be in force. */
   readonly leaseMs: number
 }
 
-/** The names of the two files of a role. They also differ for each role on FAT and Windows. */
+/** The names of a role's two vote files. The role is escaped, so that names are also unique on FAT and Windows. */
 export function voteFilesOf(role: string): [string, string] {
   const spell = (byte: number) => {
     const letter = String.fromCharCode(byte)

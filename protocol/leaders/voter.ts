@@ -14,7 +14,7 @@ export type VoterEffect =
 export class Voter {
   readonly #leaseMs: number
   readonly #effects: VoterEffect[] = []
-  /** Until then, promises from before the start may hold. */
+  /** When all promises made before this voter started have expired. */
   readonly #waitEndsAt: number
   readonly #savedAtStart: Claim
   #promise: { readonly claim: Claim; readonly endsAt: number } | undefined
@@ -39,7 +39,7 @@ export class Voter {
     return this.#knownTerm
   }
 
-  /** Until then it gives no new vote, because promises from before its start may hold. */
+  /** The voter casts no new vote before this time, because promises made before it started may still be in force. */
   get waitEndsAt(): number {
     return this.#waitEndsAt
   }
@@ -95,7 +95,7 @@ export class Voter {
     return claim.term >= this.#knownTerm
   }
 
-  /** A voter that has missed the election also saves the term, so that it outlives the disk of another voter. */
+  /** Promises to back a claim. Saves a new term even if this voter missed its election, so that it survives another voter's disk loss. */
   #back(from: Uuid, claim: Claim, now: number): void {
     this.#promise = { claim, endsAt: now + this.#leaseMs }
     this.handleTerm(claim.term)

@@ -26,7 +26,7 @@ export class ClockOffset {
     return Math.min(this.#lowestMs, this.#formerMs)
   }
 
-  /** Samples are too high by the time that the message travelled, so the lowest one is the best. */
+  /** Adds a sample. The lowest sample is the most accurate, because each one includes the transit time of its message. */
   sample(offsetMs: number, now: number): void {
     if (now - this.#windowAt >= WINDOW_MS) {
       this.#formerMs = this.#lowestMs
@@ -36,7 +36,7 @@ export class ClockOffset {
     this.#lowestMs = Math.min(this.#lowestMs, offsetMs)
   }
 
-  /** One of the clocks was set. */
+  /** Adjusts the estimate after either clock was stepped. */
   shift(ms: number): void {
     this.#lowestMs += ms
     this.#formerMs += ms

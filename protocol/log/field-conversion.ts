@@ -19,7 +19,7 @@ export type Part = string | number | boolean | null | Branch
 
 type Entry = readonly [key: string, value: unknown]
 
-/** The first entries of an object or a list. The keys of a list are empty. */
+/** The first entries of an object or a list. List entries have empty keys. */
 interface Contents {
   readonly isList: boolean
   readonly entries: readonly Entry[]
@@ -78,7 +78,7 @@ function convert(value: unknown, source: unknown, { parents, known }: Path): Par
   return new Branch(contents, { parents: [...parents, source as object], known })
 }
 
-/** The toJSON() of a Buffer copies all its bytes, and that of an error may leave out the stack. */
+/** Whether to use a value's toJSON(). Not for a Buffer, where it copies all bytes, nor for an error, where it may omit the stack. */
 function hasOwnJson(value: unknown): value is { toJSON(): unknown } {
   return hasToJson(value) && !ArrayBuffer.isView(value) && !isError(value)
 }
@@ -128,7 +128,7 @@ function contentsOf(value: object): Contents | string {
   return text.startsWith('[object ') ? `[${name}]` : text
 }
 
-/** An error with a toJSON() chooses its own fields, perhaps to hide a secret. */
+/** The fields of an error. If it has a toJSON(), that selects the extra fields, because it may hide a secret. */
 function contentsOfError(error: Error): Contents {
   const own: object = Object(hasToJson(error) ? attempt(() => error.toJSON()) : error)
   const isList = Array.isArray(own) || own instanceof String

@@ -21,11 +21,11 @@ interface Size {
   bytes: number
 }
 
-/** The object around the fields is not one of their values. */
+/** The budget for the fields of a record. The extra value is for the enclosing object. */
 const BUDGET: Size = { values: FIELDS_VALUES_MAX + 1, bytes: LOG_FIELDS_BYTES_MAX }
 /** Enough for any number, and for a truncation marker. */
 const MARKER_BYTES = 32
-/** A list keeps this many items by truncating them. Later items are omitted unless they fit whole. */
+/** Up to this many leading items of a list are kept by truncating them. Later items are omitted unless they fit whole. */
 const ITEMS_MIN = 8
 
 /** Converts fields to JSON. It never throws, and shortens only what is too large (log.md 4.4). */
@@ -176,7 +176,7 @@ function chooseEntries(branch: Branch, budget: Size): Size[] {
   return sizes
 }
 
-/** Max-min fair sharing: divides a total equally, and gives what the small needs leave over to the larger ones. */
+/** Max-min fair sharing: divides `total` equally, and redistributes what small needs do not use among the larger needs. */
 function share(needs: readonly number[], total: number): number[] {
   const shares: number[] = []
   let rest = total

@@ -58,12 +58,12 @@ interface Reader {
   readonly window: LogWindow
   /** The batches that it has confirmed but not saved. The oldest first. */
   unsaved: Sent[]
-  /** Whether it was sent a batch of the current run in this session. */
+  /** Whether the collector was sent a batch of the current run in this session. */
   hasMet: boolean
   /** The number of the last batch that asked for a confirmation. */
   number: number
   askedAt: number
-  /** The bytes sent since that batch. */
+  /** The bytes sent since the last batch that asked for a confirmation. */
   unaskedBytes: number
   pausedUntil: number
   /** The run's record count when there was last nothing to send. -1 forces another check. */
@@ -79,12 +79,12 @@ const PAUSE_MS = 50
  * empty one asks after ASK_MS_MAX.
  */
 const [ASK_MS, ASK_MS_MAX] = [500, 750]
-/** Errors bypass the window until this many bytes of such batches are in flight. */
+/** Batches with errors bypass the window until this many bytes of them are in flight. */
 const RUSHED_BYTES_MAX = 114_688
 /** Other pending records are sent along with an error, until the window is exceeded by this much. */
 const EXCESS_BYTES_MAX = 16_384
 const UNSAVED_MAX = 64
-/** A collector that has not confirmed a batch after this time may never read the next one. */
+/** A collector counts as unresponsive once a batch has been unconfirmed for this long. */
 const READING_MS = 1_000
 /** The limits of flush(), which cannot wait. A new connection accepts this much without blocking. */
 const FLUSHED = { recordsMax: NEVER, bytesMax: 65_536 }
@@ -129,12 +129,12 @@ export class LogCourier {
     return this.#readers.size
   }
 
-  /** Whether each collector was sent all that it wants. poll() finds that out. */
+  /** Whether every collector has been sent all records that it subscribed to. Updated by poll(). */
   get isSent(): boolean {
     return [...this.#readers.values()].every(({ doneCount }) => doneCount === this.#own.count)
   }
 
-  /** Whether they have also confirmed it. */
+  /** Whether every collector has been sent all its records, and has confirmed them. */
   get isDone(): boolean {
     return this.isSent && [...this.#readers.values()].every(({ window }) => !window.inFlight.length)
   }
@@ -169,8 +169,8 @@ export class LogCourier {
   }
 
   /**
-   * Whether errors or records of the application have reached no collector. Below warnings, only the levels that collectors want count.
-   * @param flushedAt when flush() has sent them to the present collectors, if it has.
+   * Whether any error or application record has reached no collector. Info and debug records count only if collectors want their level.
+   * @param flushedAt when flush() sent the records to the connected collectors. Undefined if it has not.
    */
   hasUnseen(flushedAt: number | undefined): boolean {
     const readers = [...this.#readers.values()]
@@ -212,7 +212,7 @@ export class LogCourier {
     const sent = reader.window.confirm(subscription.confirmed, now)
     if (sent !== undefined) {
       reader.positions = sent.positions
-      // Later positions include earlier ones, so an entry in the middle can be dropped.
+      // If the list is too long, drop a batch from the middle. That is safe, because later read positions include earlier ones.
       if (reader.unsaved.push(sent) > UNSAVED_MAX) reader.unsaved.splice(UNSAVED_MAX / 2, 1)
     }
     for (const [levelBuffer, sequence] of reader.positions)
@@ -397,7 +397,7 @@ export class LogCourier {
   }
 }
 
-/** Batches that ask for no confirmation never fill the window by themselves, so a full window always has a confirmation coming. */
+/** Whether the window has room for a batch. A full window always has a confirmation pending, since unnumbered batches cannot fill it. */
 function hasCapacity({ window }: Reader): boolean {
   return window.freeBytes >= STEP_BYTES / 2
 }

@@ -6,7 +6,7 @@ import { WireError } from '../base/errors.ts'
 import { TEXT_BYTES_MAX } from '../zre/zre.ts'
 import { LOG_LEVELS } from './log.ts'
 
-/** With this header, a node says that the collector of its header X-ZRELOG also takes records in the channel. */
+/** The header by which a node announces that its collector (see X-ZRELOG) also accepts records over the log channel. */
 export const LOG_CHANNEL_HEADER = 'lyre-collector'
 /** The maximum overhead of a message in addition to its entries: its own header, that of a WHISPER, and the channel prefix. */
 export const BATCH_HEAD_BYTES = 400
@@ -28,11 +28,11 @@ export interface LogSubscription {
   readonly timeMs: number
   /** A cumulative acknowledgement: the collector has received all batches up to this number. 0 acknowledges none. */
   readonly confirmed: number
-  /** The same for the batches that it has saved. */
+  /** Like `confirmed`, but for the batches that the collector has saved. */
   readonly kept: number
 }
 
-/** A record, or a gap in place of records that the node no longer has. `ageMs` is the age of the last one when the batch is sent. */
+/** A record, or a gap for records that the node no longer has. `ageMs` is the age of the record, or a gap's last record, when sent. */
 export type BatchEntry =
   | { readonly type: 'record'; readonly ageMs: number; readonly octets: Uint8Array }
   | {

@@ -96,7 +96,7 @@ export class LevelBuffer<Kept extends KeptRecord = KeptRecord> {
     return this.#lastText
   }
 
-  /** The sequence of the last record that is not the regular status. */
+  /** The sequence number of the last record other than a regular status record. */
   get lastNonStatus(): number {
     return this.#lastNonStatus
   }
@@ -154,7 +154,7 @@ export interface LogRun {
 /**
  * The level buffers with an error, or a warning of the application, that no collector has saved yet.
  * @param positionOf the sequence up to which records count as safe.
- * @param levelMax includes less severe records of the application.
+ * @param levelMax the least severe level at which records of the application are included.
  */
 export function urgentOf(
   { levelBuffers }: LogRun,
@@ -168,7 +168,7 @@ export function urgentOf(
 }
 
 /**
- * Chooses the records that matter most if only a few can stay: the most severe ones, and of these the latest of each run.
+ * Chooses which records to keep within the limits: the most severe level first, and within a level the latest records of each run.
  * @param positionOf the sequence after which records are wanted.
  * @returns the first sequence of each level buffer that has a chosen record.
  */
@@ -273,7 +273,7 @@ export class OwnRun implements LogRun {
     return oldest
   }
 
-  /** Encodes the latest records, which may push out others. */
+  /** Encodes the pending records and adds them to their ring buffers, which may evict older records. */
   settle(): void {
     if (this.#fresh.length === 0) return
     const fresh = this.#fresh

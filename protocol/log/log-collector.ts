@@ -113,8 +113,8 @@ const GAPS_MAX = 64
 /** How many runs of a node are known at a time, because records of the former run may still arrive. */
 const RUNS_MAX = 2
 /**
- * Epochs that are remembered for each node, so that each restart is reported once. Epochs up to the highest forgotten one count
- * as old.
+ * How many epochs are remembered per node, so that each restart is reported once. An epoch at or below the highest evicted epoch is treated
+ * as already seen.
  */
 const EPOCHS_MAX = 64
 /** A PUB that is quiet for this long gets a PING, and has the same time to answer (log.md 6.10). */
@@ -128,13 +128,13 @@ interface Connection {
   readonly connection: number
   readonly address: string
   readonly source: LogSource | undefined
-  /** Whether it sends records of version 2. */
+  /** Whether the publisher sends records in version 2 of the format. */
   isV2: boolean
-  /** Whether it answers PINGs. */
+  /** Whether the publisher answers ZMTP PINGs. */
   readonly answers: boolean
-  /** When something arrived last. */
+  /** When data last arrived on this connection. */
   heardAt: number
-  /** When it got a PING that it has not answered. */
+  /** When we sent the PING that is still unanswered. */
   askedAt: number | undefined
 }
 
@@ -148,7 +148,7 @@ interface Track {
   last: number
   /** The time of the last record. Later records get at least this time, so that sorting never reorders those of one level. */
   timeMs: number
-  /** The same by the clock of the node. */
+  /** The time of the last record, by the sending node's clock. */
   sentMs: number
   gaps: Gap[]
 }
@@ -172,7 +172,7 @@ interface NodeRecord {
   lost: number
   restarts: number
   heardAt: number
-  /** For a node that sends batches, the offset of its uptime. */
+  /** The offset from the node's clock to ours. For a node that sends batches, the offset from its uptime. */
   clock: ClockOffset
   /** For a node that sends batches, the boot time of its machine by its own clock. Otherwise 0. */
   bootMs: number
@@ -199,7 +199,7 @@ interface Held extends Heaped {
   readonly timeMs: number
   readonly order: number
   readonly dueAt: number
-  /** How many records it counts for. */
+  /** How many records this event counts as towards `heldMax`. */
   readonly weight: number
 }
 
@@ -234,9 +234,9 @@ export class LogCollector {
   /** The sum of all steps of our wall clock. It is subtracted from sort keys, so that held events keep their order across a step. */
   #jumpedMs = 0
   readonly #held = new Heap<Held>(isBefore)
-  /** The same records in order of arrival. Some of them may have been returned already. */
+  /** The events of `#held` in arrival order. May still contain events that were already returned. */
   #arrivals = new Queue<Held>()
-  /** How many were added since returned records were last removed. */
+  /** The length of `#arrivals` after its last cleanup, plus the events added since. */
   #arrivedCount = 0
   #arrival: Held | undefined
   #heldWeight = 0
@@ -382,7 +382,7 @@ export class LogCollector {
   pollEvent(now: number): CollectedEvent | undefined {
     if (this.#heldWeight > this.#options.heldMax) return this.#release()
     const arrival = this.#oldest()
-    // Earlier records are returned first, even if they arrived later.
+    // Once the first arrival is due, return the event with the earliest time, even if that event arrived later.
     return arrival !== undefined && arrival.dueAt <= now ? this.#release() : undefined
   }
 
@@ -449,7 +449,7 @@ export class LogCollector {
     const node = this.#node(record.node, originOf(from), now)
     const track = node.runs.find(isOf(epoch))?.levels.get(level)
     if (track !== undefined && sequence > track.last && record.timeMs < track.sentMs - JUMP_MS) {
-      // Its clock was set back.
+      // The node's clock was set back, so estimate its offset anew.
       node.clock = new ClockOffset(now)
     }
     const timeMs = place(node, record, instant)
@@ -597,7 +597,7 @@ export class LogCollector {
     this.#heldWeight += weight
     this.#held.push(held)
     this.#arrivals.push(held)
-    // While the oldest record waits, many others can arrive and be returned, so the list needs cleaning.
+    // Purge returned events from `#arrivals` now and then, because they pile up behind an event that is still waiting.
     if (++this.#arrivedCount <= 2 * Math.max(this.#options.heldMax, this.#held.items.length)) return
     const former = this.#arrivals
     this.#arrivals = new Queue()

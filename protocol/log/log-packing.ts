@@ -27,7 +27,7 @@ export interface PackOptions {
 /** The content of a batch, and the read positions after it. */
 export interface Packed {
   readonly entries: readonly BatchEntry[]
-  /** The size of the entries, at most. */
+  /** An upper bound for the size of the entries. */
   readonly bytes: number
   readonly positions: ReadPositions
   readonly isFull: boolean
@@ -45,12 +45,12 @@ interface Choice {
 
 const FILL_BYTES = 16_384
 
-/** The read position in a buffer. A new collector gets no gap for evicted records that another collector has saved. */
+/** A collector's read position in a buffer. A new collector skips evicted records that another one has saved, and gets no gap for them. */
 export function positionOf(positions: ReadPositions, levelBuffer: LevelBuffer): number {
   return positions.get(levelBuffer) ?? Math.min(levelBuffer.safe, levelBuffer.first - 1)
 }
 
-/** A record that is too large for the collector becomes a gap. */
+/** Packs the next records of a run into a batch. A record that is too large for the collector becomes a gap. */
 export function pack(run: LogRun, options: PackOptions): Packed {
   const entries: BatchEntry[] = []
   const positions = new Map(options.positions)

@@ -87,7 +87,7 @@ export class LogPublisher {
   /** The hash of our endpoint, which identifies us in version 1. */
   #hash = 0
   readonly #connections = new Map<number, Connection>()
-  /** Peers that want records, and their endpoints. The first ones are served. */
+  /** The collector endpoint of each peer that wants records. If there are too many, the earliest are served. */
   readonly #announced = new Map<Uuid, string>()
   readonly #served = new Set<string>()
   readonly #effects = new Queue<LogPublisherEffect>()

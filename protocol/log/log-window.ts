@@ -6,7 +6,7 @@ import type { ReadPositions } from './log-packing.ts'
 
 /** A batch that was sent. */
 export interface Sent {
-  /** The number whose confirmation covers it: its own, or that of the next batch that has one. */
+  /** The batch number whose confirmation covers this batch: its own, or that of the next numbered batch. */
   readonly number: number
   /** The collector's read positions after this batch. */
   readonly positions: ReadPositions
@@ -20,8 +20,8 @@ const [WINDOW_BYTES_MIN, WINDOW_BYTES_MAX] = [16_384, 262_144]
 /** The smallest window holds two batches, so that their confirmations show the speed of the link. */
 export const STEP_BYTES = WINDOW_BYTES_MIN / 2
 /**
- * The window is twice what was confirmed within this time. A slow link spreads confirmations out. WiFi power saving or high latency only
- * delays them, so they still arrive together, and the window doubles with each round trip.
+ * The window size is twice the bytes confirmed within this time. A slow link spreads confirmations out. WiFi power saving or high latency
+ * only delays them, so they still arrive together, and the window doubles with each round trip.
  */
 const SAMPLE_MS = 50
 
@@ -43,7 +43,7 @@ export class LogWindow {
     this.#bytes += sent.bytes
   }
 
-  /** @returns the last batch that this number confirms for the first time. */
+  /** Confirms the batches up to `number`, and resizes the window. @returns the last newly confirmed batch. */
   confirm(number: number, now: number): Sent | undefined {
     const batches = takeUpTo(this.inFlight, number)
     if (batches.length === 0) return undefined
@@ -57,7 +57,7 @@ export class LogWindow {
   }
 }
 
-/** The sum of their bytes. */
+/** The total size of the items. */
 export function bytesOf(items: readonly { readonly bytes: number }[]): number {
   return items.reduce((sum, { bytes }) => sum + bytes, 0)
 }

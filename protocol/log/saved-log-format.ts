@@ -28,7 +28,7 @@ interface SavedLevel {
   readonly given: number
   /** Missing in the files of an earlier Lyre. */
   readonly seen?: number
-  /** The sequence before that of the first record. */
+  /** The sequence number just before the first saved record. */
   readonly count: number
   readonly droppedAt: number
   readonly records: readonly SavedRecord[]
@@ -47,7 +47,7 @@ const [FIRST_RUNS_MAX, LAST_RUNS_MAX] = [8, 24]
 /** Runs without errors or warnings have a separate quota, so that they never evict a crash. */
 const HEALTHY_RUNS_MAX = 8
 
-/** Chooses the most severe of the records that no collector has saved, and of these the latest of each run. @param all oldest first. */
+/** Selects the records to store, of those that no collector has saved: by severity, then the latest per run. @param all oldest first. */
 export function saveRuns(all: readonly DatedRun[]): SavedRuns {
   const urgent = all.filter((run) => urgentOf(run).length > 0)
   const healthy = all.filter((run) => !urgent.includes(run))
@@ -74,14 +74,14 @@ export function saveRuns(all: readonly DatedRun[]): SavedRuns {
   }
 }
 
-/** Replaces some runs by one that counts their records. */
+/** Replaces the runs in `some` by a single run that keeps only their record counts. */
 function withCountsOf(all: readonly DatedRun[], some: readonly DatedRun[]): readonly DatedRun[] {
   return all.flatMap((run) =>
     run === some[0] ? countsOf(run, some) : some.includes(run) ? [] : run,
   )
 }
 
-/** The first of several runs, with the counts of all and without records. A collector gets them as gaps. */
+/** Merges runs into one with the identity of `first`, their summed counts and no records. A collector receives the counts as gaps. */
 function countsOf(first: DatedRun, runs: readonly DatedRun[]): DatedRun {
   const levelBuffers = new Map<number, LevelBuffer>()
   for (const [level, levelBuffer] of runs.flatMap((run) => [...run.levelBuffers])) {

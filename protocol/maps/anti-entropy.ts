@@ -28,14 +28,14 @@ export class Rounds {
     return this.#dueAt
   }
 
-  /** The map has changed, or a peer has found a difference. */
+  /** Resets the backoff, so that the next round comes soon. Call it when the map has changed or a peer has found a difference. */
   hurry(now: number): void {
     this.#chosen.clear()
     this.#intervalMs = ROUND_MIN_MS
     this.#dueAt = Math.min(this.#dueAt, now + ROUND_MIN_MS)
   }
 
-  /** The peers of the round that is due. */
+  /** Picks the peers that get our root hash in the round that is due, and schedules the next round. */
   take(partners: readonly Partner[], now: number): Partner[] {
     const random = this.#random
     this.#intervalMs = Math.min(2 * this.#intervalMs, ROUND_MAX_MS)

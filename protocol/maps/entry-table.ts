@@ -26,11 +26,11 @@ const CONFLICTS_MAX = 1_024
 
 /** Checks the signatures and permissions of entries against the list of devices. */
 export interface EntryChecker {
-  /** Whether the signature is right, or cannot be checked. */
+  /** Whether the entry's signature is valid. Also true if it cannot be checked. */
   isGenuine(entry: Entry): boolean
   /** Whether its signer may write its key. */
   allows(entry: Entry): boolean
-  /** The same for an entry that arrives. A refusal is reported. */
+  /** Like allows(), for an incoming entry. Also reports a refusal. */
   admits(entry: Entry): boolean
 }
 
@@ -38,7 +38,7 @@ export interface EntryChecker {
 export type Refusal = 'full' | 'forged' | 'forbidden' | 'blocked'
 
 export type TableEvent =
-  /** `isLower`: it has replaced a stranded entry that outranks it. */
+  /** `isLower`: the entry replaced a higher-ranked entry that was stranded (unauthorized). */
   | {
       readonly type: 'change'
       readonly entry: Entry
@@ -48,10 +48,10 @@ export type TableEvent =
   | { readonly type: 'conflict'; readonly kept: Entry; readonly lost: Entry }
   | { readonly type: 'refusal'; readonly entry: Entry; readonly cause: Refusal }
 
-/** What a write copies from an entry. */
+/** The version counters that a new write inherits from the entry that it replaces. */
 export type Counters = Pick<Head, 'deletes' | 'writes' | 'run' | 'seen'>
 
-/** Whether counters are ahead of others. */
+/** Whether `one` has higher counters than `other`. Compares `deletes` first, then `writes`. */
 export function isAhead(one: Counters, other: Counters | undefined): boolean {
   return other === undefined || (one.deletes - other.deletes || one.writes - other.writes) > 0
 }
@@ -84,7 +84,7 @@ export class Table {
     this.stranded = new MerkleTree(hash)
   }
 
-  /** With tombstones. */
+  /** The number of keys, including tombstones. */
   get keyCount(): number {
     return this.#entries.size
   }
@@ -132,14 +132,14 @@ export class Table {
     if (isAhead(floor, before)) this.#floors.set(entry.key, floor)
   }
 
-  /** Takes an entry from the disk of this node. */
+  /** Adds an entry loaded from this node's disk. */
   restore(entry: Entry, now: number): void {
     const present = this.#entries.get(entry.key)
     if (present !== undefined && !this.#replaces(entry, present)) return
     if (entry.isChecked || this.#checker.isGenuine(entry)) this.#put(clamp(entry, now))
   }
 
-  /** Takes an entry that this node has written, and saved if it has a disk. */
+  /** Applies a write by this node. A node with a disk has already saved it. */
   commit(entry: Entry): void {
     const present = this.#entries.get(entry.key)
     if (present === undefined || this.#replaces(entry, present)) this.#change(entry, true)
@@ -147,9 +147,9 @@ export class Table {
   }
 
   /**
-   * Takes an entry of a peer.
-   * @param isReview whether it is taken also if its signer lacks the right.
-   * @returns `known` if this node has it, or one that wins against it.
+   * Merges an entry from a peer.
+   * @param isReview whether to accept the entry even if its signer lacks the right to write it.
+   * @returns `known` if this node already has the entry, or an entry that outranks it.
    */
   receive(entry: Entry, now: number, isReview = false): 'new' | 'known' | Refusal {
     const present = this.#entries.get(entry.key)
@@ -161,7 +161,7 @@ export class Table {
     if (!isReview && !this.#checker.admits(entry)) return this.#refuse(entry, 'forbidden')
     if (isBlocked) {
       this.#refuse(entry, 'blocked')
-      // A write that has lost without a conflict report must not be confirmed to its writer.
+      // Return `blocked` if the write lost without a conflict report, so that it is not confirmed to its writer.
       return hasSeen(present, entry) ? 'known' : 'blocked'
     }
     if (!isWinner) {
@@ -214,14 +214,14 @@ export class Table {
     return events
   }
 
-  /** A stranded entry still blocks the values that it has overwritten, so that a restored node cannot bring them back. */
+  /** Whether `entry` replaces `present`. A stranded entry still blocks the values it overwrote, so a restored node cannot revive them. */
   #replaces(entry: Entry, present: Entry): boolean {
     if (outranks(entry, present)) return true
     if (this.#checker.allows(present) || !this.#checker.allows(entry)) return false
     return !hasValue(entry) || (hasValue(present) && hasSeen(present, entry) === false)
   }
 
-  /** A winner that may not have known the loser is in conflict with it. */
+  /** Whether two writes have an unreported conflict: they differ, and the winner's writer may not have seen the loser. */
   #isConflict(kept: Entry, lost: Entry): boolean {
     const isSame = hasValue(lost)
       ? hasValue(kept) &&
@@ -232,7 +232,7 @@ export class Table {
   }
 
   #compare(kept: Entry, lost: Entry): void {
-    // A review may have signed an older value again, so a stranded loser counts too.
+    // Report the conflict even if the losing entry is stranded (unauthorized), because a review may have re-signed an older value.
     if (
       !this.#isConflict(kept, lost) ||
       !(this.#checker.allows(lost) || this.#checker.allows(kept))
@@ -274,7 +274,7 @@ export class Table {
   }
 }
 
-/** The same for a value and its expired form. */
+/** The id of a write, which is the same for a value and for the tombstone that replaces it on expiry. */
 function writeIdOf({ id }: Entry): Packed {
   return id.slice(0, -1)
 }

@@ -56,7 +56,7 @@ export interface Entry {
   /** The head and its signature. */
   readonly head: Packed
   readonly form: typeof DELETED | typeof VALUE | typeof EXPIRED
-  /** The value. The expired form has its hash, and a deletion has nothing. */
+  /** The encoded value. For an expired entry, the hash of the value. Empty for a deletion. */
   readonly data: Packed
   /** On the clock of the map. */
   expiresAt: number
@@ -79,7 +79,7 @@ export function unpack(packed: Packed): Uint8Array {
   return bytes
 }
 
-/** Whether it can be a key. A `*` would make it a pattern. */
+/** Whether a value is a valid key. `*` is not allowed, because it would make the key a pattern. */
 export function isKey(key: unknown): key is string {
   return typeof key === 'string' && /^[^*\p{Cc}\p{Cs}]+$/u.test(key) && fitsKey(key)
 }
@@ -143,7 +143,7 @@ export function signedOf(hash: Hash, entry: Entry): { digest: Uint8Array; signat
   return { digest, signature: head.subarray(-SIGNATURE_BYTES) }
 }
 
-/** @param since the instant from which the time of expiry counts. */
+/** Encodes an entry. @param since the expiry time is written relative to this instant. */
 export function writeEntry(writer: Writer, entry: Entry, since: number): Writer {
   writer.text1(entry.key).bytes(unpack(entry.head)).u8(entry.form)
   if (entry.form === VALUE) writer.u32(entry.data.length)
@@ -159,7 +159,7 @@ export function sizeOf({ key, head, data }: Entry): number {
   return 24 + key.length + head.length + data.length
 }
 
-/** Reads an entry from a reader of `bytes` that ends with them. @throws WireError unless it matches the grammar. */
+/** Decodes an entry. `reader` must read `bytes` or a suffix of it. @throws WireError unless the entry matches the grammar. */
 export function readEntry(hash: Hash, bytes: Uint8Array, reader: Reader, since: number): Entry {
   const keyBytes = reader.bytes(reader.u8())
   const key = fromUtf8(keyBytes)

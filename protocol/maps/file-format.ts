@@ -42,7 +42,7 @@ export class Log {
     this.#bytes = bytes.length
   }
 
-  /** Whether all its bytes are records, so that more can follow. */
+  /** Whether the file consists only of intact records, so that it can be appended to. */
   get isWhole(): boolean {
     return this.#gapCount === 0 && this.damageCount === 0 && this.#end === this.#bytes
   }
@@ -78,7 +78,7 @@ export function isLaterFileOf(map: string, file: string): boolean {
   return stem === folderNameOf(map) && Number(version) > VERSION
 }
 
-/** The time of a map after a start. Time since a boot does not count, because the file may come from another machine. */
+/** The map's clock after a restart. After a reboot, no time is added, because the file may come from another machine. */
 export function resume(last: Reading | undefined, bootId: string, uptimeMs: number): number {
   if (last === undefined) return 0
   return last.now + (last.bootId === bootId ? Math.max(0, uptimeMs - last.uptimeMs) : 0)

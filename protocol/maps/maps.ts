@@ -27,7 +27,7 @@ export const KEYS_MAX = 50_000
 export const TOTAL_BYTES_MAX = 8 * 2 ** 20
 /** Entries from peers may exceed those limits by this factor, because both sides of a partition may have filled the map. */
 export const MERGE_FACTOR = 2
-/** A message takes no further entry or leaf once it has this size. */
+/** Once a message reaches this size, no further entry or leaf is added to it. */
 export const PIECE_BYTES = 65_536
 /** Large enough for the ids of a full map, even if all its keys fall into one leaf. */
 export const MESSAGE_BYTES_MAX = 2 ** 21 + 2 * PIECE_BYTES
@@ -58,7 +58,7 @@ const TYPES = [
 export type Tag = string
 
 interface Numbered {
-  /** An answer has the number of its request. */
+  /** The request number, which the answer repeats. */
   readonly number: number
 }
 
@@ -101,9 +101,9 @@ export type MapMessage =
       readonly type: 'state'
       /** Whether the sender is a holder: a node that keeps the map on its disk. */
       readonly isHolder: boolean
-      /** Whether it has caught up, or has found no other holder. */
+      /** Whether the sender has caught up, or has found no other holder. */
       readonly isOpen: boolean
-      /** Whether it answers a STATE with another root. */
+      /** Whether this STATE is a reply to a STATE whose root hash differed. */
       readonly isReply?: boolean
       /** Whether the sender answers CHECK. */
       readonly canCheck?: boolean

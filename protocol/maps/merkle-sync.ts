@@ -18,7 +18,7 @@ const RULE = 'maps.md 5.2'
 
 /** The requesting side of a sync. It has one request in flight at a time. */
 export class Pull {
-  /** The peers of the other side. */
+  /** The nodes that the synced peer lists as its own peers. */
   peers: readonly Tag[] = []
   readonly isStranded: boolean
   readonly #own: MerkleTree

@@ -14,7 +14,7 @@ export const EMPTY: Packed = '\0'.repeat(TREE_HASH_BYTES)
 export class MerkleTree {
   readonly #hash: Hash
   readonly #leaves = new Map<number, Entry[]>()
-  /** For each level, by index. Undefined: it has changed. Branches that never had an entry are absent. */
+  /** The cached branch hashes of each level, by index. Undefined marks a stale hash. Branches that never had an entry are absent. */
   readonly #hashes = Array.from(
     { length: LEAF_LEVEL + 1 },
     () => new Map<number, Packed | undefined>(),

@@ -7,9 +7,9 @@ import type { Objection } from './maps.ts'
 /** The latest state that a peer has reported. A Merkle sync takes a snapshot of it, and applies that when it completes. */
 export interface Reported {
   readonly root: Packed | undefined
-  /** The number of its last CONFIRM that waits for a Merkle sync, or 0. */
+  /** The number of the peer's last CONFIRM that is waiting for a Merkle sync, or 0. */
   readonly asked: number
-  /** The number of its last CONFIRMED, or 0. */
+  /** The number of the peer's last CONFIRMED, or 0. */
   readonly answered: number
 }
 
@@ -32,30 +32,30 @@ export class Partner {
   reported: Reported = { root: undefined, asked: 0, answered: 0 }
   /** Its root hash at the last completed sync. */
   pulledRoot: Packed | undefined
-  /** Whether this node has refused one of its entries since the last Merkle sync began. */
+  /** Whether this node has refused an entry from the peer since the last Merkle sync began. */
   isRefused = false
-  /** Whether this node has caught up with it at least once. */
+  /** Whether this node has caught up with the peer at least once. */
   isCaughtUp = false
   /** Whether a Merkle sync has stalled since the last completed one. */
   isSilent = false
-  /** Whether this node still has to fetch its stranded entries. */
+  /** Whether this node still has to fetch the peer's stranded (unauthorized) entries. */
   isUnderReview = false
   /** The root hash of its stranded (unauthorized) entries, while this node lacks their counters. */
   strandedRoot: Packed | undefined
   patienceMs = PATIENCE_MS
   /** Whether the sender of a change did not list this peer, so that it may learn of the change only from this node. */
   isMissed = false
-  /** Whether it has sent a STATE that is no reply, and this node has not caught up with that yet. */
+  /** Whether the peer has sent a STATE (other than a reply) that this node has not caught up with yet. */
   awaitsReply = false
-  /** Whether it answers CHECK. */
+  /** Whether the peer answers CHECK messages. */
   canCheck = false
   /** Its answer to the last CHECK of this node. */
   verdict: Objection | 'pending' | 'accepted' = 'accepted'
-  /** The number of that CHECK. */
+  /** The number of the last CHECK sent to the peer. */
   checkNumber = 0
-  /** The number of the last CONFIRM that it got. */
+  /** The number of the last CONFIRM sent to the peer. */
   askedNumber = 0
-  /** The number of the last CONFIRM of this node that it has answered, and after which this node has caught up. */
+  /** The number of our last CONFIRM that the peer has answered. Set only once this node has caught up after the answer. */
   confirmed = 0
   pendingConfirmations: PendingConfirmation[] = []
 
@@ -89,7 +89,7 @@ export class Partner {
     this.patienceMs = PATIENCE_MS
   }
 
-  /** A Merkle sync has timed out. @param stillMs how long ago its last answer came. */
+  /** Doubles the timeout after a Merkle sync has timed out. @param stillMs the time since the peer's last answer. */
   giveUp(stillMs: number): void {
     this.isSilent ||= stillMs >= PATIENCE_MS
     this.patienceMs = Math.min(2 * this.patienceMs, PATIENCE_MAX_MS)

@@ -84,7 +84,7 @@ export class PendingWrites {
     if (this.#latest.get(entry.key) === entry) this.#latest.delete(entry.key)
   }
 
-  /** What a write copies from the entry that it replaces, here or at a peer. Undefined if a counter is used up. */
+  /** The counters that a new write inherits: the highest known for its key, here or at a peer. Undefined if a counter would overflow. */
   #countersOf(key: string, basis: Entry | undefined): Omit<Counters, 'run'> | undefined {
     const [own, floor] = [basis && headOf(basis), this.#table.floorOf(key)]
     const highest = floor && isAhead(floor, own) ? floor : own

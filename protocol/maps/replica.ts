@@ -33,7 +33,7 @@ export interface ReplicaOptions {
   readonly findMs: number | undefined
   /** How many peers have the map open. Some of them may not have entered its channel yet. */
   readonly peerCount: () => number
-  /** Why the program of this node would hide a value. */
+  /** Why this node's validator rejects a proposed value. Undefined if it accepts the value. */
   readonly objectTo: (proposal: Proposal) => string | undefined
   /** From 0 to below 1. */
   readonly random: () => number
@@ -58,7 +58,7 @@ interface MerkleSync {
   movedAt: number
 }
 
-/** All instants are on the clock of the map. */
+/** One node's replica of a map. All times are on the map's clock. */
 export class Replica {
   readonly #table: Table
   readonly #options: ReplicaOptions
@@ -75,7 +75,7 @@ export class Replica {
   #now: number
   /** The deadline of `findMs`. NEVER once it has passed. */
   #foundAt: number
-  /** Until then, the opening waits for peers that have the map open and have sent no STATE. NEVER afterwards. */
+  /** Until this deadline, opening waits for a STATE from each peer that has the map open. NEVER once it has passed. */
   #heardAt: number
   #isSearching: boolean
   #isOpen = false
@@ -117,7 +117,7 @@ export class Replica {
     return this.#merkleSync !== undefined || this.#wanted.size > 0
   }
 
-  /** Whether this node has no disk, and entries that no present holder has, as after a holder was restored. */
+  /** Whether this node is diskless and has entries that no connected holder has, for example after a holder was restored. */
   get isAhead(): boolean {
     if (this.#options.isHolder || this.isBehind) return false
     const holders = this.holders()
@@ -228,7 +228,7 @@ export class Replica {
     this.#sendStateSoon()
   }
 
-  /** Asks a holder to confirm all that this node has now. @param number higher than those before the last change. */
+  /** Asks a holder to confirm that it has saved this node's entries. @param number must exceed all numbers used before the last change. */
   ask(uuid: Uuid, number: number): void {
     const partner = this.#partners.get(uuid)
     if (partner === undefined) return
@@ -237,7 +237,7 @@ export class Replica {
     this.#send([uuid], { type: 'confirm', number: this.#numberBase + number, root })
   }
 
-  /** Asks holders whether they would show these values. Their answers replace their `verdict`. */
+  /** Asks holders whether their validators accept these values. Each answer sets that holder's `verdict`. */
   propose(to: readonly Uuid[], proposals: readonly Proposal[]): void {
     const number = ++this.#number
     for (const uuid of to) this.#partners.get(uuid)?.awaitVerdict(number)
@@ -308,7 +308,7 @@ export class Replica {
         const tree = message.isStranded ? this.#table.stranded : this.#table.allowed
         const peers = () => [...this.#partners.keys()].map(tagOf)
         this.#send([partner.uuid], answerOf(tree, message, peers))
-        // If one open holder lacks something, others may too.
+        // Send our root hash soon: if one open holder lacks entries, others may too.
         if (partner.isHolder && partner.isOpen && message.type === 'get') this.#sendStateSoon()
         break
       }
@@ -337,7 +337,7 @@ export class Replica {
     this.#request(merkleSync)
   }
 
-  /** @param reached the peers of the sender. Other peers may learn of the new entries only from this node. */
+  /** Merges a peer's entries. @param reached the sender's own peers. Our other peers may learn of the entries only from this node. */
   #receive(
     partner: Partner,
     entries: readonly Entry[],
@@ -373,7 +373,7 @@ export class Replica {
     return true
   }
 
-  /** Once this is false, it stays so until the next STATE of the peer, also if the own stranded entries change. */
+  /** Whether we lack the counters of a peer's stranded entries. Stays false until the peer's next STATE, even if our own entries change. */
   #lacksCounters(partner: Partner): boolean {
     const root = partner.strandedRoot
     if (root === undefined) return false
@@ -490,7 +490,7 @@ export class Replica {
     for (const partner of this.#partners.values()) {
       partner.pulledRoot = undefined
       if (!partner.isRefused || !partner.isHolder) continue
-      // A refused PUSH has left the root of the peer unknown.
+      // Force a sync with a dummy root hash, because the peer's real one is unknown after a refused PUSH.
       partner.reported = { ...partner.reported, root: '' }
       this.#wanted.add(partner)
     }

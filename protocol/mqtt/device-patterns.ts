@@ -16,7 +16,7 @@ export interface TopicParts {
   readonly key: readonly string[]
   /** The levels before the device's name, each with the kind of pattern level that matched it. */
   readonly before: readonly { readonly kind: Level['kind']; readonly text: string }[]
-  /** The later levels that are no part of the name. */
+  /** The levels after the start of the device's name that are not part of the name. */
   readonly after: readonly string[]
 }
 
@@ -82,7 +82,7 @@ export function partsOf(levels: readonly Level[], topic: string): TopicParts | u
   return rest.length === 0 ? { ...parts, before } : undefined
 }
 
-/** The pattern for one device. Undefined if its name does not fit, or would widen the topic (devices.md 4.2). */
+/** Fills a device's name into a pattern. Undefined if the name does not fit, or would make the pattern match more (devices.md 4.2). */
 export function withNode(levels: readonly Level[], node: string): Level[] | undefined {
   const places = levels.filter(({ kind }) => kind === 'node')
   const parts = partsOf(places, node)?.node
@@ -95,7 +95,7 @@ export function withNode(levels: readonly Level[], node: string): Level[] | unde
   })
 }
 
-/** The topic of a result of withNode(), with one of `keys` at each `{key}`. Undefined if a command may not go there (devices.md 4.2). */
+/** Builds a topic from a result of withNode(), filling each `{key}` from `keys`. Undefined if no command may go there (devices.md 4.2). */
 export function withKeys(levels: readonly Level[], keys: readonly string[]): string | undefined {
   const rest = [...keys]
   const texts = levels.map((level) => {

@@ -75,7 +75,7 @@ function splitSuffix(text: string): [pattern: string, suffix: string | undefined
   return hasSuffix ? [text.slice(0, at), text.slice(at + 1)] : [text, undefined]
 }
 
-/** Without `{node}`, the first `+` names the device. */
+/** Ensures that a pattern has a `{node}` level. If it has none, its first `+` becomes one. */
 function naming(levels: readonly Level[]): readonly Level[] {
   if (countLevels(levels, 'node') > 0) return levels
   const first = levels.findIndex(({ kind, isMany }) => kind === 'any' && !isMany)

@@ -13,20 +13,20 @@ export const UNKNOWN_AGE_MS = 2 ** 32 - 1
 
 /** The meaning of one message. */
 export interface DeviceReport {
-  /** The name of the device. It is empty for a gateway, and if a missing payload would have named it. */
+  /** The device's name. Empty for a gateway, or if the name comes from the payload and the payload is missing. */
   readonly node: string
   /** `cleared`: the payload is empty, which deletes the values that this topic has set. */
   readonly type: 'values' | 'online' | 'offline' | 'cleared'
   readonly values: readonly (readonly [key: string, value: unknown])[]
   /** Whether the keys are fields of the payload. */
   readonly hasFields: boolean
-  /** The topic without the name of the device. It tells two values with one key apart. */
+  /** The topic without the device name. Distinguishes values that share a key. */
   readonly source: string
 }
 
 type Meaning = Pick<DeviceReport, 'type' | 'values' | 'hasFields'>
 
-/** At these levels right below the name, `false` and `0` also mean offline. */
+/** Topic levels that report availability when they directly follow the device name. There, `false` and `0` also mean offline. */
 const PRESENCE_LEVEL = /^\$?(online|availability|lwt)$/i
 /** A JSON string, or a bare word or number outside of strings. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"?|[\w.+-]+/g
@@ -61,7 +61,7 @@ export function decodeReport(rule: DeviceRule, topic: string, payload: Uint8Arra
   return { node, source, ...meaningOf(rule, parts, lastLevelOf(topic), data) }
 }
 
-/** In a pattern, a `+` before the name matches a receiver or a prefix. It is left out, because all of them report the same device. */
+/** The topic without the device name. Omits a pattern's `+` before the name: it matches a receiver or prefix, not another device. */
 function sourceOf(rule: DeviceRule, { before, after }: TopicParts): string {
   const isPlain = rule.role === 'values' && rule.isPlain
   const isKept = (kind: string, index: number): boolean =>

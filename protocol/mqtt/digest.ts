@@ -24,7 +24,7 @@ export interface Summary {
   readonly values: number
 }
 
-/** FNV-1a, and then the final mix of MurmurHash3. Without that, two changes could cancel each other in a sum. */
+/** FNV-1a, followed by the MurmurHash3 finalizer. Without the finalizer, two changes could cancel out in a sum of hashes. */
 function hashOfBytes(...pieces: readonly Uint8Array[]): number {
   let hash = 0x811c9dc5
   for (const piece of pieces) {
@@ -89,7 +89,7 @@ export function decodeResend(body: Body): readonly number[] {
 
 interface SentNode {
   isOnline: boolean
-  /** The hashes of its status, its info and its values, by topic. */
+  /** The hashes of the node's status, info and values, by topic. */
   readonly hashes: Map<string, number>
   info: number
   values: number
@@ -118,13 +118,13 @@ export class RetainedHashes {
     this.#nodes.set(topic.node, node)
   }
 
-  /** Whether this is what was last retained on its topic. */
+  /** Whether `body` is the message last retained on `topic`. */
   has(node: string, topic: string, body: Body): boolean {
     const hash = body.payload.length === 0 ? undefined : hashOfMessage(topic, body)
     return this.#nodes.get(node)?.hashes.get(topic) === hash
   }
 
-  /** Forgets the nodes that are offline and have no values, except those that may still come back without a new info. */
+  /** Forgets offline nodes without values. `isKept` spares those that may return without publishing a new info. */
   prune(isKept: (node: string) => boolean): void {
     for (const [name, { isOnline, values }] of this.#nodes) {
       if (!isOnline && values === 0 && !isKept(name)) this.#nodes.delete(name)

@@ -13,19 +13,19 @@ import { encodeLevel, HOME_ASSISTANT, topicOf } from './topics.ts'
 export interface DescribedNode extends Pick<NodeInfo, 'methods'> {
   readonly site: string
   readonly name: string
-  /** Its listed values by key. */
+  /** The node's listed (exported) values, by key. */
   readonly values: ReadonlyMap<
     string,
     { readonly value: unknown; readonly group?: string | undefined }
   >
-  /** Its values below `homeassistant/`, by the rest of their keys. */
+  /** The node's values whose keys start with `homeassistant/`, by key without that prefix. */
   readonly hints: ReadonlyMap<string, unknown>
 }
 
 /** The configuration of an entity, except its `unique_id`. */
 export interface Entity {
   readonly platform: Platform
-  /** The group of its value, encoded as a topic level. A later bridge reads it back; Home Assistant ignores unknown options. */
+  /** The value's group, encoded as a topic level. Stored here for a later bridge to read back; Home Assistant ignores unknown options. */
   readonly lyre_group?: string
   readonly [option: string]: unknown
 }
@@ -61,7 +61,7 @@ export function idOf(...names: readonly string[]): string {
   return [...slugs, hash.toString(16).padStart(16, '0')].join('_')
 }
 
-/** The listed methods that hints name. A sleeping node cannot announce which ones it serves. */
+/** The listed methods that the hints refer to. Needed for a sleeping node, which cannot announce its methods. */
 export function methodsInHints(
   hints: DescribedNode['hints'],
   calls: readonly string[],
@@ -128,7 +128,7 @@ function pathOf({ key, field }: Source): string {
   return field === undefined ? key : `${key}/${field}`
 }
 
-/** A wrong hint is ignored as a whole. */
+/** Parses a hint. An invalid hint is ignored entirely. */
 function hintOf(given: unknown, value: unknown, report: (cause: string) => void): Hint {
   const usual = PLATFORM_OF_TYPE.get(typeof value)
   try {
@@ -149,7 +149,7 @@ const PLATFORM_OF_TYPE: ReadonlyMap<string, Platform> = new Map([
   ['boolean', 'binary_sensor'],
 ])
 
-/** What Home Assistant sends, and how it reads a state. A call has an array of arguments. */
+/** By platform, the payloads that Home Assistant sends and expects as states. A command's payload is the call's array of arguments. */
 const PAYLOADS: Readonly<Record<Platform, object>> = {
   sensor: {},
   binary_sensor: { payload_on: 'true', payload_off: 'false' },
@@ -170,7 +170,7 @@ function entityOf(
     if (node.hints.has(pathOf(source))) report(`has no effect: ${NO_STATE}`)
     return undefined
   }
-  // A control is of use even without a state.
+  // Skip an entity without a value, unless it is a control, which is useful even without a state.
   if (platform === undefined || (value === undefined && !isControl(platform))) return undefined
   const place = { site: node.site, node: node.name }
   const type = platform === 'button' ? undefined : stateTypeOf(hint, value, report)
@@ -223,7 +223,7 @@ function stateTypeOf(
 const NO_STATE =
   'only a number, a text or a boolean is a state. The hint for a field of an object is homeassistant/KEY/FIELD'
 
-/** Names of services and methods may have dots too. */
+/** Finds the method for `SERVICE.METHOD`. Compares whole names instead of splitting, because both parts may contain dots. */
 function findMethod(
   { methods }: DescribedNode,
   call: string | undefined,

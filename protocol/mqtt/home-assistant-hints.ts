@@ -91,7 +91,7 @@ const RULES: Readonly<Record<Platform, Rules>> = {
 
 const CLASSES_OF_TEXTS: readonly unknown[] = ['date', 'enum', 'timestamp', 'uptime']
 
-/** Only the commonest classes, whose units do not change. Home Assistant checks the others itself. */
+/** The valid units of the most common device classes, whose units do not change. Home Assistant checks the other classes itself. */
 const UNITS = new Map<unknown, Rule>([
   ['temperature', oneOf('°C', '°F', 'K')],
   ['humidity', oneOf('%')],

@@ -50,7 +50,7 @@ export function isSame(one: Entity | undefined, other: Entity | undefined): bool
   return JSON.stringify(one) === JSON.stringify(other)
 }
 
-/** The next messages on the way from `former` to `wanted`. Each new or changed entity has to fit into a message of its own. */
+/** The next messages that turn `former` into `wanted`. Each new or changed entity must be small enough to fit into a message alone. */
 export function arrange(
   node: Names,
   former: Announced,
@@ -61,7 +61,7 @@ export function arrange(
     part !== undefined && isSame(entity, wanted.get(id)?.entity)
   const isChanged = former.size !== wanted.size || ![...former].every(isKept)
   const capacity = bytesMax - encodeDiscovery(node, []).payload.length
-  // Home Assistant can remove an entity only after its move.
+  // Postpone removing entities that are moving between parts: Home Assistant can remove an entity only after the move.
   const late = [...former].filter(
     ([id, { entity, part }]) =>
       part === undefined && entity.platform !== wanted.get(id)?.entity.platform,
@@ -90,7 +90,7 @@ export function arrange(
   return { announced, messages, isChanged, isUnfinished: late.length > 0 }
 }
 
-/** The former parts, with the entities that stay in them and the removals of the others. */
+/** Rebuilds the former parts. Each lists the entities that stay in it, and a removal for each entity that leaves. */
 function partsOf(node: Names, former: Announced, announced: Announced): Part[] {
   const parts: Part[] = []
   for (const [id, { entity, part: index }] of former) {
@@ -115,7 +115,7 @@ function canMove(node: Names, former: Announced, index: number, capacity: number
   )
 }
 
-/** The first step of a move (home-assistant.md 4.4). */
+/** The first step of moving entities to other parts: makes Home Assistant unload these parts (home-assistant.md 4.4). */
 function unload(former: Announced, indexes: readonly number[]): Arrangement {
   const announced = new Map(former)
   for (const [id, entry] of former) {

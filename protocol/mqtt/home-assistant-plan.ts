@@ -25,9 +25,9 @@ export interface PlanOptions extends PartOptions {
   readonly prefix: string
   /** False while the node is gone and only its `keepMs` values remain; then no entity is due for removal. */
   readonly isHere: boolean
-  /** False if the bridge has never met the node; then no entity changes, but new ones are added. */
+  /** False if the bridge has never met the node. Then existing entities stay unchanged, and only new ones are added. */
   readonly hasHints: boolean
-  /** An entity stays if its value is not listed, because the bridge cannot see whether the node still has it. */
+  /** Whether the bridge exports a value. If not, its entity is kept, because the bridge cannot see whether the node still has it. */
   isListed(key: string, group: string | undefined): boolean
 }
 
@@ -39,7 +39,7 @@ export interface DiscoveryPlan extends Arrangement {
   readonly problems: readonly string[]
 }
 
-/** Compares a node with what Home Assistant has of it. */
+/** Plans the messages that bring Home Assistant's entities (`former`) in line with the node. */
 export function planDiscovery(
   node: DescribedNode,
   former: Announced,

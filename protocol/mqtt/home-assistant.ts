@@ -35,7 +35,7 @@ export function configTopic(site: string, name: string, prefix = HOME_ASSISTANT,
   return `${prefix}/device/${deviceIdOf({ site, name })}${part === 0 ? '' : `_${part + 1}`}/config`
 }
 
-/** The topics of Home Assistant's birth message, `online`. It is configured separately, so it need not follow the discovery prefix. */
+/** The topics of Home Assistant's birth message, `online`. Its topic is configured separately, and need not use the discovery prefix. */
 export function birthTopics(prefix: string): string[] {
   return [...new Set([HOME_ASSISTANT, prefix])].map((root) => `${root}/status`)
 }

@@ -96,7 +96,7 @@ interface Base64 {
   readonly base64: string
 }
 
-/** Replaces each object that looks like bytes. `place` counts them from 0, in the order of the text. */
+/** Replaces each `{"base64":...}` object. `place` is the index of the object among all such objects, in document order. */
 function mapBase64(whole: unknown, replace: (field: Base64, place: number) => unknown): unknown {
   let count = 0
   const map = (data: unknown): unknown => {
@@ -211,7 +211,7 @@ export interface BridgedValue {
   readonly ageMs: number
 }
 
-/** Comes before the empty message that deletes a value, because Home Assistant ignores that one (mqtt.md 3.3). */
+/** Sent before the empty message that deletes a value, because Home Assistant ignores empty messages (mqtt.md 3.3). */
 export const VALUE_GONE: Body = withProperties(encodeJson(null), { gone: 'true' })
 
 /** @param now the uptime of the bridge, because the time of day can jump (mqtt.md 3.2). */
@@ -229,7 +229,7 @@ export function encodeValue({ value, group, keepMs, ageMs }: BridgedValue, now: 
 }
 
 /**
- * Undefined if the value is gone.
+ * Decodes a bridged value. Undefined if the value is gone.
  * @param now the current time on the sender's clock. Pass it for a stored message, to add the time that it has spent at the broker.
  */
 export function decodeValue(body: Body, now?: number): BridgedValue | undefined {
@@ -287,7 +287,7 @@ export function encodeCall({ args, timeoutMs }: BridgedCall): Body {
 
 /** Reads a call (mqtt.md 5.2). */
 export function decodeCall(body: Body): BridgedCall {
-  // It may be the late cancellation of a call, so it must not run the method.
+  // Reject an empty payload: it may be a late cancellation of a call, and must not run the method.
   if (body.payload.length === 0) {
     throw new WireError('mqtt.md 5.2', 'it is empty: send [] for no arguments')
   }

@@ -7,7 +7,7 @@ import { type Problem, wholeTextOf } from '../status/status.ts'
 /** The key of the value. */
 export const PROBLEMS_KEY = 'lyre/problems'
 
-/** The hints of its fields, by the rest of their keys. */
+/** The Home Assistant hints for the value's fields, each with its key below `homeassistant/`. */
 export const PROBLEM_HINTS: readonly (readonly [string, object])[] = [
   [
     `${PROBLEMS_KEY}/isFailing`,

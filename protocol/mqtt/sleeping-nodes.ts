@@ -26,7 +26,7 @@ export interface Sleeper {
   readonly values: ReadonlyMap<string, BridgedValue>
 }
 
-/** A bridge's retained heartbeat. Only the time since the last one is measured by the broker's clock. @param now as for encodeValue(). */
+/** A bridge's retained heartbeat. The broker's clock measures only the time since the last heartbeat. @param now as for encodeValue(). */
 export function encodeClock(bridge: Uuid, now: number): Body {
   const { payload } = encodeJson(Math.round(now))
   const properties = { messageExpiryInterval: STOPWATCH_SECONDS }
@@ -62,7 +62,7 @@ export function decodeSleeper(
   const storedMs = 1_000 * Math.max(0, STOPWATCH_SECONDS - leftSeconds)
   const now = tickAt === undefined ? sentAt : Math.max(sentAt, tickAt + storedMs)
   const reportedGoneMs = countOf(status, 'gone-ms')
-  // A node that was still present may have stayed until its bridge missed the next heartbeat.
+  // If the node was present at its last status, assume that it stayed until the first heartbeat that its bridge missed.
   const goneAt =
     reportedGoneMs === undefined ? (tickAt ?? sentAt) + ONLINE_REPEAT_MS : sentAt - reportedGoneMs
   const values = new Map<string, BridgedValue>()

@@ -27,11 +27,11 @@ export type Topic = { readonly site: string } & (
 /** A wildcard: in place of a name, it makes topicOf() write `+`. Its lone surrogate is invalid in UTF-8, so no real name equals it. */
 export const ANY = '\ud800+'
 
-/** Brokers close the connection of a client that sends these. */
+/** The characters that make a broker close the connection if a client sends them. */
 const REFUSED = /[\p{Cc}\p{Cs}\p{Noncharacter_Code_Point}]/u
 const ESCAPED = /[/+#%\p{Cc}\p{Noncharacter_Code_Point}]/gu
 const TOPIC_BYTES_MAX = 65_535
-/** mosquitto closes the connection above this. */
+/** The most levels in a topic. mosquitto closes the connection if a topic has more. */
 const LEVELS_MAX = 200
 
 /** A name as one level of a topic (mqtt.md 1.1). A lone surrogate becomes U+FFFD, as it does on its way to a peer. */
@@ -109,7 +109,7 @@ export function parseTopic(text: string): Topic | undefined {
   }
 }
 
-/** Whether a client may subscribe to it. */
+/** Whether a string is a valid topic filter that a client may subscribe to. */
 export function isFilter(filter: string): boolean {
   const levels = filter.split('/')
   const isLevel = (level: string, index: number) =>
@@ -134,7 +134,7 @@ export function matches(filter: string, topic: string): boolean {
   return wanted.length === levels.length
 }
 
-/** Whether a bridge may publish the answer to a call there (mqtt.md 5.4). */
+/** Whether a bridge may publish the answer to a call on `topic` (mqtt.md 5.4). */
 export function isResponseTopic(topic: string, discoveryPrefix = HOME_ASSISTANT): boolean {
   if (topic.startsWith(`${discoveryPrefix}/`)) return false
   if (!isFilter(topic) || /^\$|[+#]/.test(topic)) return false

@@ -19,9 +19,9 @@ import {
 import { MethodLocks } from './method-locks.ts'
 import { REMEMBERED_MS, RememberedCalls } from './remembered-calls.ts'
 
-/** Calls of one caller that have not ended. Cancelled ones count until their handlers have returned, or for ABANDONED_MS. */
+/** The most unfinished calls per caller. A cancelled call counts until its handler returns, or for ABANDONED_MS. */
 const CALLS_MAX = 4 * OPEN_CALLS_MAX
-/** Calls of all callers together. */
+/** The most unfinished calls of all callers together. */
 const CALLS_TOTAL_MAX = 65_536
 /** Each caller is guaranteed this much memory, even if others have used up the limit. */
 const CALLER_BYTES_MIN = 262_144
@@ -40,7 +40,7 @@ export class IncomingCall {
   readonly isExact: boolean
   readonly memoryBytes: number
   isRunning = false
-  /** Whether next() has handed it out, but its handler waits for a validator. */
+  /** Whether next() has returned the call, but its handler is still waiting for a validator. */
   isHeld = false
   /** Whether the caller no longer waits for the answer. */
   isAborted = false
@@ -49,7 +49,7 @@ export class IncomingCall {
   credit = CREDIT_VALUES
   /** Whether it holds the lock (the "turn") of a `oneAtATime` method. */
   hasTurn = false
-  /** Whether it has released that lock before its answer was sent. */
+  /** Whether the call released its method's lock before its answer was sent. */
   hasLeftTurn = false
   /** The answer that holdAnswer() has encoded. */
   heldAnswer: Frames | undefined
@@ -85,11 +85,11 @@ export type Outcome =
 /** The callbacks of a callee. */
 export interface CalleeHandlers {
   send(uuid: Uuid, content: Frames): void
-  /** The call runs, and is not wanted any more. */
+  /** Called when a running call is no longer wanted. */
   abort(call: IncomingCall): void
-  /** The caller of a stream takes more values. */
+  /** Called when the caller of a stream is ready for more values. */
   resume(call: IncomingCall): void
-  /** A call without a caller, or with an unread stream, blocks later calls of its method. This repeats while they wait. */
+  /** Called repeatedly while a call blocks later calls of its method, because its caller is gone or does not read its stream. */
   blocked?(call: IncomingCall, isUnread: boolean): void
 }
 
@@ -107,7 +107,7 @@ export class Callee {
   readonly #callers = new Map<Uuid, CallerRecord>()
   readonly #arrived = new Queue<IncomingCall>()
   readonly #methodLocks = new MethodLocks<IncomingCall>()
-  /** Calls that run although no caller waits for them, and when to forget them. Undefined: the next handleTimeout() decides. */
+  /** Running calls that no caller waits for, with the time to forget each. An undefined time is set by the next handleTimeout(). */
   readonly #orphans = new Map<IncomingCall, number | undefined>()
   #orphansDueAt = Number.POSITIVE_INFINITY
   readonly #memoryBytesMax: number
@@ -126,7 +126,7 @@ export class Callee {
     return this.#memoryBytes
   }
 
-  /** The memory budget of one caller, as announced in the catalog. Eight callers can use up theirs before a call fails. */
+  /** The memory budget per caller, as announced in the catalog. An eighth of the total, so eight callers can use theirs fully. */
   get roomBytes(): number {
     return Math.floor(Math.min(this.#memoryBytesMax / 8, Number.MAX_SAFE_INTEGER))
   }
@@ -151,7 +151,7 @@ export class Callee {
     this.#services.delete(service)
   }
 
-  /** Whether there is memory for a call that is not yet parsed. If not, the call fails. */
+  /** Whether there is enough memory to parse a call. If not, answers the call with the error `busy`. */
   admit(uuid: Uuid, { id, memoryBytes }: CallHead): boolean {
     const caller = this.#callers.get(uuid)
     const [max, takenBytes] = [this.#memoryBytesMax, caller?.memoryBytes ?? 0]
@@ -186,7 +186,7 @@ export class Callee {
     }
   }
 
-  /** A peer has exited. Its running idempotent calls go on, because it can ask again for their answers. */
+  /** A peer has exited. Its running idempotent calls continue, because the peer may return and ask for their answers. */
   handleExit(uuid: Uuid): void {
     for (const call of this.#callers.get(uuid)?.calls.values() ?? []) {
       const isLasting = call.isIdempotent && call.isRunning && !call.isHeld && !call.isStream
@@ -282,7 +282,7 @@ export class Callee {
     call.heldAnswer = undefined
     const isKnown = this.#callers.get(uuid)?.calls.get(id) === call
     this.#send(call, answer)
-    // An aborted stream of a caller that exited may be asked for again, and must not run again.
+    // Remember aborted streams too: a caller that exited may resend the call, and it must not run again.
     if (isKnown && call.isIdempotent && (!call.isAborted || call.isStream)) {
       this.#remember(uuid, id, { answer: call.isStream ? lostAnswer(id) : answer, now })
     }
@@ -330,7 +330,7 @@ export class Callee {
       this.#methodLocks.abandon(call)
       return
     }
-    // With other orphans, a timeout is set already, and scanning all of them for each new one would be too slow.
+    // Request a timeout only for the first orphan. Later ones share it, because a scan for each new orphan would be too slow.
     if (this.#orphans.size === 0) this.#orphansDueAt = Number.NEGATIVE_INFINITY
     this.#orphans.set(call, undefined)
   }
@@ -344,7 +344,7 @@ export class Callee {
     }
     const known = caller.calls.get(id)
     if (known !== undefined) {
-      // A call that runs will answer. A stream that was aborted cannot.
+      // The call is a duplicate. A running call will answer later; an aborted stream cannot, so report its result as lost.
       if (known.isAborted) this.#handlers.send(uuid, lostAnswer(id))
       else if (known.hasTurn) this.#methodLocks.reclaim(known)
       else this.#orphans.delete(known)
@@ -381,7 +381,7 @@ export class Callee {
       this.#orphan(call)
       this.#handlers.abort(call)
     } else if (this.#methodLocks.leave(call)) this.#remove(call)
-    // next() removes it. It has not run, so the caller may send it again.
+    // The call is still queued, and next() will remove it. Forget its id now: it has not run, so the caller may resend it.
     else this.#leaveCaller(call)
   }
 
@@ -419,7 +419,7 @@ export class Callee {
   }
 }
 
-/** Spreading the outcome into a new object would take longer than all the rest. */
+/** The answer message for an outcome. Copies the fields by hand, because an object spread would dominate the cost. */
 function messageOf(
   outcome: Outcome,
   { id, isExact }: IncomingCall,

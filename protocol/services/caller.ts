@@ -18,7 +18,7 @@ import {
 import { REMEMBERED_MS } from './remembered-calls.ts'
 import { type ServerRecord, Servers } from './servers.ts'
 
-/** An idempotent call is not sent twice to the same peer after this time, because that peer may forget it. */
+/** After this time, an idempotent call is no longer resent to the same peer, because the peer may have forgotten that it ran. */
 const REPEATABLE_MS = REMEMBERED_MS - 10_000
 /** A call fails after this many of its peers have exited, because it may be the cause: too large for them, or crashing them. */
 const EXITS_MAX = 3
@@ -60,17 +60,17 @@ export interface CallReceiver {
 
 /** The callbacks of a caller. */
 export interface CallerHandlers {
-  /** @param call withdraws the message once it is aborted. @returns whether the message was queued. */
+  /** @param call if given, aborting this call withdraws the queued message. @returns whether the message was queued. */
   send(uuid: Uuid, content: Frames, call?: OutgoingCall): boolean
   /** @throws if no peer can get this content, because it exceeds a limit. */
   check(content: Frames): void
   /** Whether the send queue for this peer is congested. */
   isCongested(uuid: Uuid): boolean
-  /** Whether a peer that was quiet still is. */
+  /** Whether a peer that was reported as evasive is still quiet. */
   isQuiet(uuid: Uuid): boolean
   /** Whether a peer has this uuid, name or stable id. */
   isNamed(uuid: Uuid, name: string): boolean
-  /** Whether more servers may be about to announce themselves. Call handleRoom() when that ends. */
+  /** Whether more servers may be about to announce themselves. Call handleRoom() when this becomes false. */
   awaitsServers?(call: OutgoingCall, now: number): boolean
   /** The last catalog of a peer. Earlier Lyres send none. */
   catalogOf?(uuid: Uuid): Catalog | undefined
@@ -95,7 +95,7 @@ export class OutgoingCall {
   readonly memoryBytes: number
   /** Describes the first argument value that plain JSON cannot hold, so that the call needs an exact callee. */
   beyondJson: string | undefined
-  /** Whether it keeps its position in its queue, but is not sent before release(). */
+  /** Whether the call is held back: it keeps its place in the queue, but is not sent until release(). */
   isHeld = false
   /** The key of the queue in which it waits for a server. */
   lineKey: string | undefined
@@ -109,7 +109,7 @@ export class OutgoingCall {
   timeoutAt: number
   findUntil: number
   firstSentAt = Number.POSITIVE_INFINITY
-  /** The peers that refused it, and why the last one did. */
+  /** The peers that refused the call. `refusal` is the last one's reason. */
   refusals = NONE
   refusal: CallFailure | undefined
 
@@ -298,7 +298,7 @@ export class Caller {
     }
   }
 
-  /** Whether calls wait because a queue is long. */
+  /** Whether any call is queued, waiting for a server with capacity. */
   get isWaiting(): boolean {
     return this.#waiting.size > 0
   }
@@ -457,7 +457,7 @@ export class Caller {
     }
     if (server.isQuiet) {
       server.isQuiet = this.#handlers.isQuiet(uuid)
-      // Another quiet peer is no improvement.
+      // Do not hedge a call to a peer that is quiet too.
       if (server.isQuiet && call.places.length > 0) return true
     }
     return this.#handlers.isCongested(uuid)

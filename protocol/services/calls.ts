@@ -29,7 +29,7 @@ export const CREDIT_BYTES = 4_194_304
 const ERROR_BYTES_MAX = 65_536
 /** About what a parsed value of JSON takes in memory, beyond its text. */
 const VALUE_BYTES = 64
-/** Parsed JSON is in the heap, which is much smaller than the memory for binary data. */
+/** The factor by which parsed JSON counts against memory limits, because the heap is much smaller than the memory for binary data. */
 const HEAP_WEIGHT = 4
 
 /** How a value is encoded. */
@@ -131,7 +131,7 @@ const NO_JSON: JsonSize = { bytes: 0, values: 0, depth: 0 }
 
 const writer = new Writer()
 
-/** The end of a call for which a right is missing (calls.md 6). */
+/** The error answer that ends a call because a right is missing (calls.md 6). */
 export function forbiddenOf(
   id: number,
   running: number,
@@ -335,7 +335,7 @@ function readValue(reader: Reader, [, ...frames]: Frames): Encoded & { readonly 
   return { value: place[0] }
 }
 
-/** Hands out each frame once, so that a short message cannot ask for many copies of one. */
+/** Returns a lookup that yields each frame once and in order, so that a short message cannot request many copies of a frame. */
 function inOrder(frames: Frames): (index: unknown) => Uint8Array {
   let count = 0
   return (index) => {
@@ -345,7 +345,7 @@ function inOrder(frames: Frames): (index: unknown) => Uint8Array {
   }
 }
 
-/** Puts bytes into their places. @throws TypeError if a path leads nowhere, so that no path reaches a prototype. */
+/** Inserts each binary part at its path. @throws TypeError unless the path consists of own properties, which keeps it off prototypes. */
 function putBytes(root: readonly unknown[], paths: unknown, parts: readonly Uint8Array[]): void {
   if (!Array.isArray(paths) || paths.length !== parts.length) throw new TypeError('wrong paths')
   for (const [index, path] of paths.entries()) {

@@ -5,7 +5,7 @@ import type { Uuid } from '../base/bytes.ts'
 
 /** A cancelled handler gets this time to end before it is reported. The report repeats at this interval while calls wait. */
 const REPORT_MS = 1_000
-/** A stream may wait this long for its caller before it is reported, because callers ask for values in batches. */
+/** How long an unread stream may block other calls before we report it. Long, because callers read in batches. */
 const UNREAD_MS = 10_000
 
 /** What MethodLocks needs of a call. */
@@ -21,7 +21,7 @@ interface Lock<Call> {
   readonly waiting: Set<Call>
   /** Callers whose last answer is not sent yet. Their calls are passed over, so that answers do not pile up. */
   readonly slowCallers: Set<Uuid>
-  /** Set while the holder has no caller, or is unread. The times are known from the first handleTimeout() after a call had to wait. */
+  /** Set while the lock holder's caller is gone or not reading. The first handleTimeout() after a call had to wait sets the times. */
   block: { readonly isUnread: boolean; beganAt?: number; reportAt?: number } | undefined
 }
 

@@ -8,7 +8,7 @@ import { OPEN_CALLS_MAX } from './calls.ts'
 export interface ServerRecord {
   readonly uuid: Uuid
   readonly services: Set<string>
-  /** Calls of other nodes that it runs, as far as we know. */
+  /** How many calls from other nodes the server is running, as far as we know. */
   others: number
   /** Our own calls there. */
   open: number

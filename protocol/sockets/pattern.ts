@@ -24,16 +24,16 @@ export interface PatternOptions extends HighWaterMarks {
 export interface PatternHandlers {
   /** A send or receive that has failed may succeed now. Do not call the pattern from here. */
   change(): void
-  /** The pattern has no more use for this pipe. Detach it, deliver what it has, and close its connection. */
+  /** Called when the pattern no longer needs a pipe. The owner detaches the pipe, delivers its messages, and closes its connection. */
   dismiss(pipe: Pipe): void
 }
 
-/** Unless it is `sent`, nothing has changed. A message that the type drops counts as sent. */
+/** The result of send(). On any error code, nothing has changed. A message that the socket type drops counts as `sent`. */
 export type SendResult = 'sent' | 'EAGAIN' | 'EFSM' | 'EHOSTUNREACH' | 'EINVAL' | 'ENOTSUP'
 
 /**
- * The life of a pipe is `attach()`, for each of its connections `admit()`, `greet()` and `handleLoss()`, and at last `detach()`.
- * This class alone is a PULL.
+ * The lifecycle of a pipe is `attach()`; then `admit()`, `greet()` and `handleLoss()` for each connection; and finally `detach()`. Without
+ * overrides, this class behaves as a PULL socket.
  */
 export class Pattern {
   protected readonly options: PatternOptions

@@ -10,11 +10,11 @@ export type Frames = Uint8Array[]
 /** The connection that serves a pipe at the moment. */
 export interface Carrier {
   /**
-   * @param isGreeting whether the message belongs to this connection, and so cannot wait in the pipe.
-   * @returns false if it cannot take the message now. Then it calls `flush()` of the pipe later.
+   * @param isGreeting whether the message is only valid on this connection, and so cannot be queued in the pipe.
+   * @returns false if the carrier cannot accept the message now. It then calls the pipe's `flush()` later.
    */
   offer(frames: Frames, isGreeting?: boolean): boolean
-  /** Sends a subscription, whatever waits. */
+  /** Sends a subscription at once, even if messages are queued. */
   subscribe(subscription: Subscription): void
   /** The receive queue has drained, so the connection may read again. */
   resume(): void
@@ -28,7 +28,7 @@ export interface HighWaterMarks {
 
 /** Programs may use a buffer of up to this size again as soon as they have sent it (sockets.md 2.4). */
 export const COPIED_BYTES_MAX = 128
-/** Copies share memory of this size, because an ArrayBuffer for each would take several times as long. */
+/** The size of the slabs that copied frames share. Allocating an ArrayBuffer per frame would take several times as long. */
 const SLAB_BYTES = 8_192
 let slab = new ArrayBuffer(0)
 let slabUsed = SLAB_BYTES

@@ -11,14 +11,14 @@ import { TopicTree } from './topics.ts'
 export const PEER_TOPICS_BYTES_MAX = 33_554_432
 /** The memory overhead of a topic, in addition to its bytes. */
 export const TOPIC_COST_BYTES = 256
-/** The lowest receive high-water mark of an XPUB. Subscriptions have to take effect even if the program never reads their reports. */
+/** The minimum receive high-water mark of an XPUB. High, so that subscriptions take effect even if the program never reads them. */
 export const UNREAD_REPORTS_MAX = PEER_TOPICS_BYTES_MAX / TOPIC_COST_BYTES
 
 interface Subscriber {
   readonly pipe: Pipe
   readonly topics: Set<Topic>
   bytes: number
-  /** The number of the last message that matched one of its topics. */
+  /** The number of the last message that matched one of the subscriber's topics. */
   matched: number
 }
 
@@ -127,7 +127,7 @@ export class PublisherPattern extends Pattern {
 }
 
 export class XPublisherPattern extends PublisherPattern {
-  /** The pipe of each unread message. In another order, a cancel could overtake the subscription of another peer. */
+  /** The pipe of each unread message, in arrival order. In any other order, a cancel could overtake another peer's subscription. */
   readonly #order = new Queue<Pipe>()
 
   override get isReadable(): boolean {
@@ -147,7 +147,7 @@ export class XPublisherPattern extends PublisherPattern {
     }
   }
 
-  /** Keeps the reports, because the program needs all of them to count. */
+  /** Discards nothing, because the program needs every subscription report to keep its counts right. */
   override discard(): void {}
 
   override handleMessage(pipe: Pipe, frames: Frames): void {

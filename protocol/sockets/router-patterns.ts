@@ -49,7 +49,7 @@ export class ReplyPattern extends Pattern {
 
 export class RouterPattern extends Pattern {
   readonly #pipes = new Map<string, Pipe>()
-  /** Connected pipes whose id another one has taken. They are still read (sockets.md 5.3). */
+  /** Connected pipes whose routing id was taken over by another pipe. They are still read (sockets.md 5.3). */
   readonly #displaced = new Set<Pipe>()
   #idCount = 0
 
@@ -100,7 +100,7 @@ export class RouterPattern extends Pattern {
     return id.length > IDENTITY_BYTES_MAX ? undefined : this.#pipes.get(keyOf(id))
   }
 
-  /** @returns false if another peer keeps this id (sockets.md 5.3). */
+  /** Assigns a routing id to a pipe. @returns false if another peer keeps this id (sockets.md 5.3). */
   protected name(pipe: Pipe, id: Uint8Array): boolean {
     const holder = this.find(id)
     if (holder === pipe) return true
@@ -150,7 +150,7 @@ export class RouterPattern extends Pattern {
     }
   }
 
-  /** Returns the id of a peer that is gone to a dialled pipe that had it before. */
+  /** Gives a departed peer's routing id back to a dialled pipe that it had displaced. */
   #passOn({ routingId: id }: Pipe): void {
     if (id === undefined) return
     for (const pipe of this.#displaced) {

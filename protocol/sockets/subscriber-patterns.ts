@@ -55,7 +55,7 @@ export class SubscribingPattern extends Pattern {
 }
 
 export class SubscriberPattern extends SubscribingPattern {
-  /** Whether messages that were wanted when they arrived may be unwanted now. */
+  /** Whether queued messages may no longer match the subscriptions, and have to be filtered again. */
   #hasChanged = false
 
   override get isReadable(): boolean {

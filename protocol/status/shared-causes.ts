@@ -12,7 +12,7 @@ export interface SharedCause<Told> {
 
 type Report = Pick<Problem, 'code' | 'subject' | 'text' | 'severity'>
 
-/** Codes that blame the subject and not the reporting node. True if one subject can have several causes, which differ in their texts. */
+/** Codes that blame their subject, not the reporting node. A code maps to true if reports with different texts are different causes. */
 const ABOUT_OTHERS: ReadonlyMap<string, boolean> = new Map([
   ['outsider', false],
   ['device-refused', false],

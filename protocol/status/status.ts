@@ -24,7 +24,7 @@ export interface Problem {
   readonly text: string
   /** `problem`: somebody has to act. `warning`: it may be intended, or harmless. */
   readonly severity: 'problem' | 'warning'
-  /** For how long it has lasted. For a loss, the time since the last thing was lost. */
+  /** How long the problem has lasted. For a loss, the time since the most recent loss. */
   readonly ageMs: number
   /** How many things were lost. Null unless it is a loss. */
   readonly count: number | null
@@ -36,7 +36,7 @@ export interface NodeStatus {
   readonly uptimeMs: number
   /** The version of the files that its updates have installed. Null if it takes no updates. */
   readonly version: string | null
-  /** How many of its peers answer, and have been there for a while. */
+  /** How many of the node's peers are responsive and have been connected for a while. */
   readonly peerCount: number
   /** Its wall clock, in milliseconds since 1970. Earlier versions send none. */
   readonly wallMs?: number
@@ -51,7 +51,7 @@ export interface NodeStatus {
 /** From this difference on, a clock counts as wrong. */
 export const CLOCK_SLACK_MS = 60_000
 
-/** The channel that a node opens to acknowledge a peer's lost data. Its name has the total count, so it cannot acknowledge later losses. */
+/** The channel that a node opens to acknowledge a peer's data losses. Its name includes the total count, so it excludes later losses. */
 export function channelOfAcknowledgement(uuid: string, problems: readonly Problem[]): string {
   return `${STATUS_CHANNEL}/seen/${uuid}/${problems.reduce((sum, { count }) => sum + (count ?? 0), 0)}`
 }
@@ -63,7 +63,7 @@ export function wholeTextOf({ subject, text }: Pick<Problem, 'subject' | 'text'>
   return subject === '' || wordsOf(text).includes(wordsOf(subject)) ? text : `${subject}: ${text}`
 }
 
-/** The subject for a node whose name other nodes have too. @param id its stable id, or else its uuid. */
+/** A problem's subject for a node whose name is not unique: the name plus a short id. @param id its stable id, or else its uuid. */
 export function taggedName(name: string, id: string): string {
   return `${name} (${id.slice(0, 6)})`
 }

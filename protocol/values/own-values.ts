@@ -27,7 +27,7 @@ export interface OwnValueRecord {
 interface Reader {
   /** Whether it has been sent nothing yet. */
   isNew: boolean
-  /** The keys that it has. */
+  /** The keys of our values that the peer currently has. */
   readonly held: Set<string>
   /** The keys whose changes still have to be sent to it. */
   readonly changed: Set<string>

@@ -43,14 +43,14 @@ interface StoredValue {
   readonly at: number
   readonly group: string | undefined
   readonly keepMs: number
-  /** Whether its owner may not set it. It is kept, because a later rule may allow it. */
+  /** Whether the owner lacks the right to set this value. The value is stored anyway, because a later rule may allow it. */
   isRefused: boolean
 }
 
 interface Owner {
   peer: Peer
   readonly values: Map<string, StoredValue>
-  /** Of keys and data. */
+  /** The total size of the owner's keys and data. */
   bytes: number
 }
 
@@ -65,10 +65,10 @@ const OLD_BYTES_MAX = 4_194_304
 /** The memory overhead of a departed owner's value, in addition to its key and data. */
 const OLD_VALUE_BYTES = 256
 
-/** The live values of all peers. Set one timer to pollTimeout() after each call. A message can only make it later. */
+/** The live values of all peers. After each call, set a timer to pollTimeout(). handleMessage() can only postpone that time. */
 export class PeerValues {
   readonly #owners = new Map<Uuid, Owner>()
-  /** In the order in which they left. */
+  /** The owners that are gone, in the order in which they left. */
   readonly #former = new Map<Uuid, FormerOwner>()
   /** For each peer, the groups of the entries in its next message, by entry index (values.md 5.2). */
   readonly #scopes = new Map<Uuid, Map<number, string>>()
@@ -108,7 +108,7 @@ export class PeerValues {
     })
     const changes = isAll ? this.#replaceFormer(peer) : []
     const owner = this.#ownerOf(peer)
-    // Remove all of them before adding any: on the way to a valid state, a single value could exceed the limit.
+    // Remove all old values before adding the new ones, or an intermediate state could exceed the size limit.
     const removals = arrived.map(({ key }) => remove(owner, key))
     if (isAll) changes.push(...removeAll(owner))
     for (const [index, { key, stored, value, ageMs }] of arrived.entries()) {
@@ -311,7 +311,7 @@ function goneOf(peer: Peer, key: string, stored: StoredValue): ValueChange {
   return { peer, key, value: undefined, previous, ageMs: 0, ...termsOf(stored) }
 }
 
-/** A value for all peers has no field `group`, because programs tell events apart by `'group' in event`. */
+/** A value's `group` and `keepMs`. Omits an undefined `group`, because programs tell events apart by `'group' in event`. */
 function termsOf({ group, keepMs }: StoredValue): Pick<PeerValue, 'group' | 'keepMs'> {
   return group === undefined ? { keepMs } : { group, keepMs }
 }

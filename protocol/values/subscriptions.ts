@@ -13,9 +13,9 @@ export const EVERY_KEY = '*'
 export const NO_KEY = ''
 
 const GROUP_START = groupOfChannel('lyre/wish/')
-/** With the prefix, this makes the longest allowed channel name. */
+/** The longest subscription. With its prefix, it reaches the length limit of a channel name. */
 const SUBSCRIPTION_BYTES_MAX = 190
-/** The subscriptions of a peer that has too many. */
+/** Replaces the subscriptions of a peer that has too many, so that it gets all values. */
 const TOO_MANY = new Set([EVERY_KEY])
 
 /** Whether one of the subscriptions matches this key. */
