@@ -43,7 +43,7 @@ export function writeRecord(into: Writer, file: string, offset: number, body: Ui
   return into.u32(checksumOf(file, offset, body)).bytes(body)
 }
 
-/** The whole records in a part of a file. All other bytes are skipped. @param offset where that part begins. */
+/** Yields the intact records in `bytes`, and skips all other bytes. @param offset where `bytes` begins in the file. */
 export function* recordsIn(
   file: string,
   offset: number,
@@ -67,7 +67,7 @@ function bodyAt(file: string, offset: number, bytes: Uint8Array): Uint8Array | u
   return checksumOf(file, offset, body) === checksum ? body : undefined
 }
 
-/** The content of a file of a journal. @param count how many states were saved before. */
+/** Encodes a journal's state file as one record. @param count how many states were saved before. */
 export function encodeState(file: string, count: number, state: Uint8Array): Uint8Array {
   return writeRecord(new Writer(), file, 0, new Writer().u64(count).bytes(state).finish()).finish()
 }

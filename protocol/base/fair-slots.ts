@@ -5,7 +5,7 @@
 
 import { quotaKeyOf } from './addresses.ts'
 
-/** Remembers which keys have a slot, and because of which address. */
+/** Tracks which keys hold a slot, and the address that each slot is charged to. */
 export class FairSlots<Key> {
   readonly #max: number
   /** The quota key (see quotaKeyOf()) of each slot, the oldest slot first. */
@@ -54,13 +54,13 @@ export class FairSlots<Key> {
     this.#counts.clear()
   }
 
-  /** The key that has had its slot for longest, of all keys or of those for which `isOne` is true. */
+  /** The key that has held its slot longest, among the keys for which `isOne` is true (default: all). */
   oldest(isOne: (key: Key) => boolean = () => true): Key | undefined {
     for (const key of this.#quotaKeys.keys()) if (isOne(key)) return key
     return undefined
   }
 
-  /** The key that would lose its slot to another one from this address, or undefined. */
+  /** The key that a newcomer from this address would evict, or undefined. */
   rival(address: string): Key | undefined {
     // If each address has one slot, none has more than its share.
     if (this.#counts.size === this.count) return undefined

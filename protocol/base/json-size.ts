@@ -4,7 +4,7 @@
 export const JSON_BYTES_MAX = 16_777_216
 /** Deeper JSON would exceed the stack of programs that walk through it. */
 export const JSON_DEPTH_MAX = 1_000
-/** A limit in bytes also limits the number of values, to one for this many bytes. */
+/** The number of values is limited to the byte limit divided by this. */
 const BYTES_PER_VALUE = 16
 /** An object with unusual keys takes up to 450 bytes, so it counts as several values. */
 const OBJECT_VALUES = 4
@@ -12,7 +12,7 @@ const OBJECT_VALUES = 4
 /** What parsing a text of JSON would create. */
 export interface JsonSize {
   readonly bytes: number
-  /** The items of all arrays and objects. An empty one counts as if it had one, and an object counts three more. */
+  /** The number of items in all arrays and objects. An empty array or object counts as 1, and each object adds 3 more. */
   readonly values: number
   readonly depth: number
 }
@@ -37,7 +37,7 @@ export function measureJson(json: Uint8Array): JsonSize {
   return { bytes, values, depth }
 }
 
-/** The limit that JSON of this size exceeds, as in "it has ...". Undefined if it may be parsed. */
+/** Describes the limit that JSON of this size exceeds, as a phrase to follow "it has". Undefined if the JSON may be parsed. */
 export function jsonExcess(
   { bytes, values, depth }: JsonSize,
   bytesMax: number,

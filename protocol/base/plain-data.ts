@@ -10,7 +10,7 @@ export type PlaceBytes = (bytes: Uint8Array, path: Path) => unknown
 
 /** Objects that JSON writes as the primitive in them. */
 const BOXES: ReadonlySet<string> = new Set(['String', 'Number', 'Boolean', 'BigInt'])
-/** Members by which the prototypes of built-in types with a toJSON() are known, in any vm context. */
+/** For each built-in type with a toJSON(), a member that identifies its prototype in any vm context. */
 const BUILT_IN_MEMBERS: ReadonlyMap<string, string> = new Map([
   ['Date', 'getTime'],
   ['Uint8Array', 'readUInt8'],

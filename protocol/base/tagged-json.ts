@@ -159,7 +159,7 @@ class Encoder {
   }
 }
 
-/** An instance of a built-in type has a chain of three: itself, the type's prototype, and Object.prototype. */
+/** Whether the prototype chain is longer than a built-in instance's three links: itself, the type's prototype, and Object.prototype. */
 function isOfSubclass(value: object): boolean {
   let count = 0
   for (let at: object | null = value; at !== null; at = Object.getPrototypeOf(at)) count++
@@ -182,7 +182,7 @@ function escapeKey(key: string): string {
 }
 
 /**
- * Decodes a result of JSON.parse(), and uses its arrays and objects for that.
+ * Decodes a result of JSON.parse(), and modifies its arrays and objects in place.
  * @param takeBytes returns the binary data for what placeBytes() returned, or throws.
  * @throws TypeError or RangeError if a tag is unknown or has wrong content.
  */
@@ -212,7 +212,7 @@ export function fromExactData(json: unknown, takeBytes: (place: unknown) => Uint
 
 function revive(tag: string, content: unknown, takeBytes: (place: unknown) => Uint8Array): unknown {
   const View = VIEWS.get(tag)
-  // The copy is aligned, and has no other message in its buffer.
+  // Copy the bytes, so that the typed array is aligned, and its buffer exposes no other message.
   if (View !== undefined) return new View(new Uint8Array(takeBytes(content)).buffer)
   if (tag === 'ArrayBuffer') return new Uint8Array(takeBytes(content)).buffer
   if (tag === 'Uint8Array' || tag === 'Buffer') {

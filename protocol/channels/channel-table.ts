@@ -36,7 +36,7 @@ interface PeerChannels {
 }
 
 const NOTHING: Frames = []
-/** A peer cannot be in more groups, so none has more channels. */
+/** The most channels per peer. Each channel is a group, and a peer cannot be in more groups than this. */
 const CHANNELS_MAX = 1_024
 
 /** The channels of one node. */
@@ -55,7 +55,7 @@ export class ChannelBook {
   open(name: string, members: Iterable<Uuid>): void {
     this.#open.add(name)
     for (const uuid of members) this.#greet(uuid, name)
-    // These peers opened it to us before, and did not close it since.
+    // Emit `enter` for the peers that already have this channel open to us.
     for (const uuid of this.members(name)) this.#emit('enter', name, uuid)
   }
 
@@ -78,7 +78,7 @@ export class ChannelBook {
     return this.#open.has(name) && this.#byPeer.get(uuid)?.theirs.has(name) === true
   }
 
-  /** Opens a channel to one peer in its group, without joining that (channels.md 2.6). */
+  /** Opens a channel to one peer in the channel's group, without joining the group (channels.md 2.6). */
   openTo(uuid: Uuid, name: string): void {
     this.#greet(uuid, name)
   }
@@ -126,7 +126,7 @@ export class ChannelBook {
       if (theirs !== undefined && theirs.size >= CHANNELS_MAX) return undefined
       this.#channelsOf(uuid).theirs.add(name)
       if (!this.#open.has(name)) return undefined
-      // The peer may not be in the group (channels.md 2.7).
+      // Answer with our own `open`, which the peer has not been sent yet if it is not in the group (channels.md 2.7).
       this.#greet(uuid, name)
       this.#emit('enter', name, uuid)
       return undefined
@@ -152,7 +152,7 @@ export class ChannelBook {
     this.#sendMark(uuid, encodeOpening(name, uuid))
   }
 
-  /** A peer closed a channel. Ours stays open to it, so that it can come back. */
+  /** A peer closed a channel. Our direction stays open, so that the peer can come back. */
   #handleClose(uuid: Uuid, name: string): void {
     const isMember = this.#byPeer.get(uuid)?.theirs.delete(name)
     if (isMember && this.#open.has(name)) this.#emit('exit', name, uuid)

@@ -8,7 +8,7 @@ import type { Frames } from '../zre/zre.ts'
 const PREFIX = '~lyre/'
 /** The first byte of PREFIX. */
 const TILDE = 0x7e
-/** The longest name of a channel, in bytes. The group and the uuid of an opening have to fit into one frame beside it. */
+/** The longest name of a channel, in bytes. An `open` mark has to fit the name, the group prefix and a uuid into one frame. */
 export const CHANNEL_BYTES_MAX = 200
 /** The size of the longest mark, which opens a channel and has the uuid of its receiver. */
 const MARK_BYTES_MAX = PREFIX.length + CHANNEL_BYTES_MAX + 2 + 32
@@ -17,7 +17,7 @@ const MARK_BYTES_MAX = PREFIX.length + CHANNEL_BYTES_MAX + 2 + 32
 export const LOG_CHANNEL = 'lyre/log'
 const LOG_MARK = utf8(PREFIX + LOG_CHANNEL)
 
-/** The group of questions and answers about members (members.md). No node can join it, because no channel has its name. */
+/** The group to which member-list requests and replies are sent (members.md). No node can join it: its name is not a valid channel name. */
 export const MEMBERS_GROUP = '~lyre/lyre/members\n'
 
 /** What the first frame of a whisper says. `plain`: the rest is a whisper of the application itself. */
@@ -102,7 +102,7 @@ export function isChannelName(name: unknown): name is string {
   return !/[\u0000-\u001f]/.test(name)
 }
 
-/** The opening that one node sends to another. It contains the uuid of the receiver, so that no other content looks like it. */
+/** Encodes the mark that opens a channel to a peer. It contains the receiver's uuid, so that other content is not mistaken for it. */
 export function encodeOpening(name: string, receiver: Uuid): Uint8Array {
   return encodeMark({ type: 'open', name, uuid: receiver })
 }

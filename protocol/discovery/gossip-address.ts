@@ -5,7 +5,8 @@
 import { isIpv4, isLinkLocal, isLoopback } from '../base/addresses.ts'
 
 /**
- * @param found the addresses of the name.
+ * Chooses the addresses to publish in place of our advertised host name.
+ * @param found the addresses that the name resolves to.
  * @param own the addresses at which the node has an inbox, the default one first.
  */
 export function chooseAddresses(
@@ -15,7 +16,7 @@ export function chooseAddresses(
   const usable = found.filter((address) => !isLoopback(address) && !isLinkLocal(address))
   const here = own.filter((address) => usable.includes(address))
   if (here.length > 0) return here
-  // The name is that of a router or of a host that forwards the port. DNS may list its addresses in another order each time.
+  // The name points to a router or host that forwards our port. Sort its addresses, because DNS may return them in any order.
   const isAlike = (address: string) => own.some((one) => isIpv4(one) === isIpv4(address))
   const [forwarder] = usable.filter(isAlike).sort()
   return forwarder === undefined ? own : [forwarder]

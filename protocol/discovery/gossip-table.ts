@@ -1,5 +1,5 @@
-// Decides which gossip entries a node believes, to which nodes it passes them on, and for how long. Between Lyre nodes each entry is a lease,
-// so that crashed nodes are forgotten. The owner of the table has the connections.
+// Decides which gossip entries a node accepts, to which nodes it forwards them, and for how long. Between Lyre nodes each entry is a lease,
+// so that crashed nodes are forgotten. The table does no I/O: its owner manages the connections.
 // Spec: gossip.md 3 to 6.
 
 import { isAddress, isLinkLocal, isLoopback } from '../base/addresses.ts'
@@ -25,7 +25,7 @@ export type GossipKind =
   | 'known'
   /** It has our uuid and another endpoint: our own old entry, or a copy of this node. */
   | 'impostor'
-  /** It contradicts an entry that its own node has confirmed. */
+  /** The entry contradicts a stored entry that the node in question has confirmed itself. */
   | 'outdated'
   /** Its node has gone, and is not accepted again for a while. */
   | 'gone'
@@ -55,7 +55,7 @@ const GOSSIP_REASONS: Readonly<Record<GossipKind, string | null>> = {
 export interface Contact {
   readonly role: 'hub' | 'client'
   readonly leases: boolean
-  /** Whether it understands goodbyes. */
+  /** Whether the other side supports goodbye entries. */
   readonly goodbyes?: boolean
   readonly address: string
   /** Our own address on that connection. */
@@ -89,7 +89,7 @@ export type TupleState = 'hearsay' | 'leased' | 'gone'
 
 /** Why a connection to our own hub is closed. */
 export const OWN_HUB = 'it is this node itself'
-/** When to try again whether a hub is still this node itself (gossip.md 3.10). */
+/** How long to wait before redialling a hub that turned out to be this node itself (gossip.md 3.10). */
 const OWN_HUB_REST_MS = 30_000
 /** Hubs behind one host name that a node connects to (gossip.md 3.12). */
 const NAME_HUBS_MAX = 16
@@ -117,7 +117,7 @@ export type GossipEffect =
       readonly uuid: Uuid
       readonly endpoint: string
       readonly isNews: boolean
-      /** Set once, if the entry is not dialled because of its host name, and its node has had time to dial us (gossip.md 3.14). */
+      /** Set once, if the entry is not dialled because it has a host name, and its node has not dialled us in time (gossip.md 3.14). */
       readonly isOverdue?: true
       /** Set once, if a hub or client has reported that the node said goodbye (gossip.md 4.9). */
       readonly hasLeft?: true
@@ -141,15 +141,15 @@ interface Tuple extends Location {
   readonly uuid: Uuid
   readonly key: string
   readonly value: string
-  /** Whether this node can dial its endpoint. */
+  /** Whether this node can dial the entry's endpoint. */
   readonly dialable: boolean
   state: TupleState
-  /** When to report that its host name is not dialled. Infinity if it has none, and afterwards. */
+  /** When to report that the entry is not dialled because it has a host name. Infinity without a host name, or once reported. */
   overdueAt: number
-  /** When the entry ends. If it is gone without a goodbye: when it is tried again. */
+  /** When the entry expires. For an entry that is gone without a goodbye: when its node is dialled again. */
   until: number
   goneAt: number
-  /** If it is gone: whether its node has said goodbye. */
+  /** For an entry in the state `gone`: whether its node said goodbye. */
   hasLeft: boolean
 }
 
@@ -157,7 +157,7 @@ interface Tuple extends Location {
 interface Published {
   readonly endpoint: string
   readonly homes: readonly OwnEndpoint[]
-  /** The endpoint for sides without leases, if they get another one. */
+  /** The endpoint with a host name that is published instead to nodes without lease support, if there is one. */
   readonly named: string | undefined
 }
 
@@ -200,9 +200,9 @@ const CORRECT_MS = 1_000
 const ECHO_MS = 1_000
 /** How many HELLOs in a row a client may send. Each is answered with the whole table, so it costs as much credit as many entries. */
 const HELLOS_MAX = 16
-/** Nodes that are gone are tried again at the latest after this time, and then forgotten (gossip.md 4.7). */
+/** The longest pause between two dials to a node that is gone, until its entry is forgotten (gossip.md 4.7). */
 const RETRY_MAX_MS = 600_000
-/** Before that, the pause is this share of the time for which they have been gone. */
+/** The pause before a gone node is dialled again, as a fraction of the time for which it has been gone. */
 const RETRY_SHARE = 1 / 4
 const GONE_MAX_MS = 3_600_000
 /** How long a node with a host name has to dial us (gossip.md 3.14). */
@@ -243,8 +243,8 @@ export class GossipTable {
   // Inputs and commands.
 
   /**
-   * Publishes the endpoint of our inbox: the one of `homes` (our endpoints on each network) that a connection uses, or `endpoint`.
-   * @param named an endpoint with a host name, which sides without leases get in place of these (gossip.md 3.13).
+   * Publishes our inbox. Each connection gets the endpoint in `homes` (one per network) that matches its local address, or else `endpoint`.
+   * @param named an endpoint with a host name, which is sent instead to nodes without lease support (gossip.md 3.13).
    */
   publish(endpoint: string, now: number, homes: readonly OwnEndpoint[] = [], named?: string): void {
     const isNews = endpoint !== this.#own?.endpoint || named !== this.#own.named
@@ -259,7 +259,7 @@ export class GossipTable {
   /** A connection was opened. The caller chooses the number and never uses it again. */
   handleOpen(connection: number, contact: Contact, now: number): void {
     if (contact.uuid === this.#options.uuid) {
-      // Only the side that dialled closes it, so that both sides learn why.
+      // This node has connected to itself. Only the dialling side closes the connection, so that both sides learn why.
       const restMs = OWN_HUB_REST_MS
       if (contact.role === 'hub') {
         this.#effects.push({ type: 'close', connection, reason: OWN_HUB, restMs })
@@ -308,7 +308,7 @@ export class GossipTable {
     }
   }
 
-  /** A peer was heard `quietMs` ago at the endpoint of its tuple (gossip.md 4.3). */
+  /** Renews the lease of a peer that was heard `quietMs` ago at the endpoint of its entry (gossip.md 4.3). */
   handleSeen(
     { uuid, quietMs }: { readonly uuid: Uuid; readonly quietMs: number },
     now: number,
@@ -323,7 +323,7 @@ export class GossipTable {
     if (until - (wasGone ? now : tuple.until) < ttlMs / 4) return
     tuple.state = 'leased'
     tuple.until = until
-    // Nodes without leases already have the entry, unless its node was gone.
+    // Forward to nodes without lease support only if the entry was gone. Otherwise they have it already.
     this.#forward(tuple, { now, toAll: wasGone })
   }
 
@@ -407,7 +407,7 @@ export class GossipTable {
     if (link.goodbyes && entry.ttlMs === GOODBYE_TTL) return this.#applyGoodbye(link, entry, now)
     if (uuid === this.#options.uuid) {
       if (this.#isOwn(value)) return 'known'
-      // An entry with a long lease would otherwise be believed for that long.
+      // Our correction has to outlast the false entry's lease, or others would keep believing the false entry.
       const leaseMs = Math.min(
         LEASE_MAX_MS,
         Math.max(this.#options.ttlMs, entry.ttlMs + CORRECT_MS),
@@ -421,7 +421,7 @@ export class GossipTable {
       // A lease from before the goodbye may still be on its way (gossip.md 4.8).
       const isRenewed = link.uuid === uuid || now + leaseMs > known.until + ECHO_MS
       if (hasLeft(known) && !(leaseMs > 0 && isRenewed)) return 'gone'
-      // The connection was down, so perhaps it was this node that was away (gossip.md 4.7).
+      // On a new connection, retry a gone node at once, because it may have been this node that was offline (gossip.md 4.7).
       const isFresh = now - link.openedAt < ANSWER_MS
       if (known.state === 'gone' && isFresh) known.until = Math.min(known.until, now)
       if (leaseMs === 0) return known.state === 'gone' ? 'gone' : 'known'
@@ -440,7 +440,7 @@ export class GossipTable {
 
   #applyGoodbye(link: GossipLink, { uuid, value }: ReceivedEntry, now: number): GossipKind {
     if (uuid === this.#options.uuid) {
-      // This node has started again.
+      // The goodbye is from our previous run, so correct it by publishing our entry again.
       if (this.#mayCorrect(link, now)) this.#sendOwn(link)
       return 'known'
     }
@@ -501,7 +501,7 @@ export class GossipTable {
       hasLeft: false,
     }
     const isRemembered = this.#takeSlot(uuid, link.address)
-    // Only pass on remembered entries. Others would circulate for ever.
+    // Forward an entry only if it is stored. Otherwise it would look new each time, and circulate for ever.
     if (isRemembered) {
       this.#tuples.set(uuid, tuple)
       this.#forward(tuple, { now, toAll: true, except: link })
@@ -573,7 +573,7 @@ export class GossipTable {
     tuple.hasLeft = false
   }
 
-  /** Notes the goodbye of a node, and passes it on. @returns whether it is news. */
+  /** Marks a node as gone after its goodbye, and forwards the goodbye. @returns false if it was already known. */
   #dismiss(
     tuple: Tuple,
     { now, except }: { readonly now: number; readonly except?: GossipLink },

@@ -17,11 +17,11 @@ export type GossipMessage =
       readonly ttlMs: number
     }
 
-/** The property of READY with which a side says who it is, and that it understands leases (gossip.md 4.1 and 3.10). */
+/** The READY property with which a node sends its uuid and announces support for leases (gossip.md 4.1 and 3.10). */
 export const LEASE_PROPERTY = 'X-Gossip-Lease'
-/** The property of READY with which a side says that it understands goodbyes (gossip.md 4.9). */
+/** The READY property with which a node announces support for goodbyes (gossip.md 4.9). */
 export const GOODBYE_PROPERTY = 'X-Gossip-Goodbye'
-/** Between such sides, this `ttlMs` says that the node has left. */
+/** If both sides support goodbyes, this value of `ttlMs` means that the node has left. */
 export const GOODBYE_TTL = 0xffff_ffff
 /** The longest value that is read, in bytes of UTF-8. A valid location has at most 296 (gossip.md 2.2). */
 export const GOSSIP_VALUE_BYTES_MAX = 65_536
@@ -77,7 +77,7 @@ export interface Location {
 
 const Z85_KEY = /^[0-9a-zA-Z.\-:+=^!/*?&<>()[\]{}@%$#]{40}$/
 
-/** The value of a tuple. */
+/** Formats the value of a gossip entry: the endpoint, followed by `|` and the public key if there is one. */
 export function formatLocation(endpoint: string, publicKey: string | undefined): string {
   return publicKey === undefined ? endpoint : `${endpoint}|${publicKey}`
 }

@@ -14,13 +14,13 @@ export interface Lookup {
 }
 
 const RETRY_MIN_MS = 250
-/** The longest pause. */
+/** The longest pause between two lookups of a name. */
 export const RETRY_MAX_MS = 30_000
-/** The longest pause while something is missing. */
+/** The longest pause after a failed lookup. Seeds also base their retry pauses on it. */
 export const RETRY_SOON_MS = 4_000
 /** After this many failures, the pause no longer grows. */
 export const FAILURES_MAX = 7
-/** The most addresses that are used of one name. */
+/** The most addresses that are used per host name. */
 const ADDRESSES_MAX = 512
 
 /** The state of a host name. */
@@ -127,8 +127,8 @@ export class Names {
 }
 
 /**
- * How long to wait before the next attempt, in milliseconds. The pause doubles after each failure. Each node and attempt waits a
- * different part of it, so that not all nodes dial a machine at once when it is back.
+ * How long to wait before the next attempt, in milliseconds. The pause doubles after each failure. It is jittered per node and attempt, so
+ * that not all nodes dial a machine at once when it comes back.
  */
 export function retryMs(
   uuid: Uuid,

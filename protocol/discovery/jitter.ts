@@ -4,7 +4,7 @@
 /** Returns a random number from `min` to `max`. */
 export type Jitter = (min: number, max: number) => number
 
-/** @param digits hexadecimal digits that differ from node to node, such as the uuid. The last eight count. */
+/** @param digits hexadecimal digits that differ from node to node, such as the uuid. The last eight are the seed. */
 export function createJitter(digits: string): Jitter {
   let state = Number.parseInt(digits.slice(-8), 16)
   return (min, max) => {

@@ -7,7 +7,7 @@ import { NEVER } from '../base/time.ts'
 import { createJitter, type Jitter } from './jitter.ts'
 import { PULSE_TTL } from './mdns.ts'
 
-/** The record is asked for again at 80 % of its time to live. */
+/** The interval between two queries for the pulse record: 80 % of its TTL. */
 const INTERVAL_MS = 800 * PULSE_TTL
 /** A starting node listens this long, which is enough to hear an existing keeper. */
 const LISTEN_MS = INTERVAL_MS + 500

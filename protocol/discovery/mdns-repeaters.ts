@@ -1,5 +1,5 @@
-// Decides which nodes may be dialled if their records come from another address than their own, as behind a router that repeats
-// multicast DNS. Anybody can send such records, so one packet must not make all nodes dial the address in it.
+// Decides whether to dial a node whose records arrive from an address other than its own, as behind a router that repeats multicast DNS.
+// Anybody can send such records, so one packet must not make all nodes dial the address in it.
 // Spec: mdns.md 9.
 
 import { isIpv4, isNear } from '../base/addresses.ts'
@@ -22,8 +22,8 @@ export interface Repeated {
 }
 
 /**
- * Why a node behind a repeater is not dialled. `own-subnet`: it could announce itself directly. `not-private`: its address may be anywhere.
- * `unproven`: another node has to dial first.
+ * Why a node behind a repeater is not dialled. `own-subnet`: it is on our subnet, so it could announce itself directly. `not-private`: its
+ * address may be anywhere on the internet. `unproven`: it is another node's job to dial it first.
  */
 export type MdnsObstacle = 'own-subnet' | 'not-private' | 'unproven'
 
@@ -36,7 +36,7 @@ const PRIVATE: readonly (readonly [string, number])[] = [
 ]
 /** Sites with public addresses, such as universities, have their subnets within this prefix. */
 const SITE_BITS = 16
-/** For how long after its first peer behind a repeater a node dials the others. */
+/** After its first peer behind a repeater has entered, a node may dial the other nodes behind that repeater for this long. */
 const JOIN_MS = 30_000
 const MET_MAX = 1_024
 
@@ -46,7 +46,7 @@ export class MdnsRepeaters {
   readonly #surroundings: MdnsSurroundings
   /** Nodes that have entered at the address that a repeater reported. */
   readonly #met = new RecentMap<Uuid, Repeated>(MET_MAX)
-  /** For each repeater with peers behind it, since when it has some. */
+  /** For each repeater with present peers behind it: since when there have been such peers. */
   #peersSince = new Map<string, number>()
 
   /** @param address the address of this node on the link. */

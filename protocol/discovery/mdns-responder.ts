@@ -126,7 +126,7 @@ export class MdnsResponder {
     this.#announceAt = at
   }
 
-  /** Whether an announcement has left since this time, or is about to. */
+  /** Whether an announcement was sent at or after `at`, or is scheduled. */
   hasAnnouncedSince(at: number): boolean {
     return this.#announceAt !== NEVER || this.#announcedAt >= at
   }
@@ -174,7 +174,7 @@ export class MdnsResponder {
     return wakeAt
   }
 
-  /** Withdraws all records except the one that other nodes share (mdns.md 4.7). */
+  /** Withdraws all our records except the `services` record, which other nodes announce too (mdns.md 4.7). */
   stop(): void {
     const { pointer, srv, txt, address } = this.#records
     this.#multicast([pointer, srv, txt, address].map((record) => ({ ...record, ttl: 0 })))
@@ -203,7 +203,7 @@ export class MdnsResponder {
   #plan(kind: RecordKind, { at, askedBy }: Planned): void {
     const before = this.#planned.get(kind)
     const isSameAsker = before === undefined || before.askedBy === askedBy
-    // A pointer without its SRV would make all nodes ask for that (mdns.md 4.3).
+    // Delay a PTR record until its SRV record may be sent too, or all nodes would query for the SRV (mdns.md 4.3).
     const wholeAt = kind === 'pointer' ? this.#quietUntil('srv') : -NEVER
     this.#planned.set(kind, {
       at: Math.max(Math.min(at, before?.at ?? at), this.#quietUntil(kind), wholeAt),

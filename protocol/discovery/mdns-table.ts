@@ -38,7 +38,7 @@ import { type MdnsEffect, MdnsResponder, type MdnsSource } from './mdns-responde
 export type { MdnsObstacle, MdnsSurroundings } from './mdns-repeaters.ts'
 export type { MdnsEffect, MdnsSource } from './mdns-responder.ts'
 
-/** The meaning of a multicast DNS packet. A packet counts once for each node in it. */
+/** How a received multicast DNS packet was classified. A packet is counted once for each node in it. */
 export type MdnsKind =
   /** It was a question, and this node answered. */
   | 'asked'
@@ -100,7 +100,7 @@ interface Instance {
   /** 0 until it is known. */
   port: number
   text: MdnsText | undefined
-  /** When it became complete, moved, or answered after it was lost. */
+  /** When the instance last became complete, moved, or answered after it was lost. */
   foundAt: number
   /** When its SRV record was last received. */
   heardAt: number
@@ -158,13 +158,13 @@ const LOOKUP_MS = 10_000
 const LOOKUPS_MAX = 4
 /** When records are refreshed, as fractions of their TTL. */
 const REFRESHES = [0.8, 0.85, 0.9, 0.95]
-/** How many questions for all instances a node asks after its start without being the keeper (mdns.md 5.1). */
+/** How many browse queries a node sends after its start. Only the keeper of the pulse sends more (mdns.md 5.1). */
 const FIRST_QUESTIONS = 3
 /** A node that has lost more instances than this asks for none of them (mdns.md 5.5). */
 const LOST_MAX = 12
 /** The announcements of all nodes are spread over this time when two networks join (mdns.md 8.4). */
 const JOIN_SPREAD_MS = 1_500
-/** For how long after its SRV a node that has not entered is reported again (mdns.md 3.7). */
+/** A node that has not entered keeps being reported for this long after its SRV record arrived (mdns.md 3.7). */
 const REPORT_MS = 120_000
 /** How long a node behind a repeater has to dial us before the effect `withheld` is emitted (mdns.md 9.4). */
 const WITHHELD_MS = 15_000
@@ -249,7 +249,7 @@ export class MdnsTable {
     }
   }
 
-  /** A peer entered. If multicast DNS has not found it, it may have missed others too (mdns.md 8.5). */
+  /** If multicast DNS missed a peer that has entered, it may have missed others too, so the keeper queries again (mdns.md 8.5). */
   handleEnter(uuid: Uuid, now: number): void {
     if (!this.#running || !this.#pulse.isKeeper) return
     if (this.#instancesOf(uuid).every(({ isLost }) => isLost)) this.#askSoon(now)
@@ -341,7 +341,7 @@ export class MdnsTable {
     if (this.#firstQuestionsLeft > 0) this.#firstQuestionsLeft--
     else if (!this.#pulse.isKeeper) return
     this.#askedAt = now
-    // Our question also reaches ourselves. It names our own pointer as known, so that we do not answer it.
+    // We receive our own query too, so list our own PTR record as a known answer to avoid answering it.
     const packets: MdnsRecord[][] = [[this.#responder.records.pointer]]
     let bytes = sizeOf(this.#responder.records.srv.name)
     for (const pointer of this.#knownInstances(now)) {
@@ -462,7 +462,7 @@ export class MdnsTable {
     }
   }
 
-  /** Reports a node as alive. @returns why it must not be dialled, in place of that. */
+  /** Reports a node as alive, unless it must not be dialled. @returns the obstacle in that case. */
   #report(
     node: Complete,
     moment: { readonly isKeeper: boolean; readonly now: number },
@@ -520,7 +520,7 @@ export class MdnsTable {
     }
   }
 
-  /** Whether a SRV is believed (mdns.md 3.3, 9.2). */
+  /** Whether to accept an SRV record (mdns.md 3.3, 9.2). */
   #admits(
     key: string,
     { srv, from, records }: { readonly srv: NonNullable<InstanceRecords['srv']> } & Origin,
@@ -559,7 +559,7 @@ export class MdnsTable {
     return network === this.#node.network && this.#accepts(publicKey)
   }
 
-  /** An instance withdraws its records. Only their sender can do that (mdns.md 3.5). */
+  /** Handles the withdrawal of an instance's records. Ignored unless it comes from the address that sent them (mdns.md 3.5). */
   #handleGone(key: string, from: string, now: number): void {
     const instance = this.#instances.get(key)
     if (instance === undefined || instance.source !== from) return
@@ -615,7 +615,7 @@ export class MdnsTable {
     this.#conclude(instance, { isNews: srv !== undefined || !wasComplete, now })
   }
 
-  /** The address of an instance: that of its sender if it has it, otherwise the one that is known, or any (mdns.md 3.3). */
+  /** Chooses an instance's address among its A records: the sender's address, or else the current one, or else the first (mdns.md 3.3). */
   #chooseAddress(
     { host, source, address }: Instance,
     records: readonly MdnsRecord[],
@@ -626,7 +626,7 @@ export class MdnsTable {
     return received.find((one) => one === address) ?? received[0]
   }
 
-  /** Reports a complete instance. Asks for the missing records of others. */
+  /** Reports an instance if its records are complete, and otherwise queries for the missing ones. */
   #conclude(
     instance: Instance,
     { isNews, now }: { readonly isNews: boolean; readonly now: number },
@@ -641,7 +641,7 @@ export class MdnsTable {
       instance.askCount = 0
       this.#planQuestion(instance, now)
       if (!isAskable(instance.name)) instance.askAt = NEVER
-      // Right after an outage, all nodes are keepers. So a keeper uses its right to dial only later, in #review().
+      // Report as a non-keeper, because right after an outage every node is a keeper. A real keeper dials later, in #review().
       this.#report(instance, { isKeeper: false, now })
     }
     this.#wake(Math.min(instance.askAt, instance.expiresAt))
@@ -656,7 +656,7 @@ export class MdnsTable {
     }
   }
 
-  /** Adds an instance. It has some seconds to send the rest of its records. */
+  /** Adds an instance, which expires unless the rest of its records arrive within LOOKUP_MS. */
   #create(
     key: string,
     { name, from, now }: { readonly name: string; readonly from: string; readonly now: number },
@@ -683,7 +683,7 @@ export class MdnsTable {
     return instance
   }
 
-  /** Removes an instance of the address that has the most: the one that expires first (mdns.md 6.1). */
+  /** Evicts the instance that expires first, among those from the source address with the most instances (mdns.md 6.1). */
   #evictOne(): void {
     const counts = new Map<string, number>()
     for (const { source } of this.#instances.values()) {

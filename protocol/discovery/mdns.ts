@@ -18,7 +18,7 @@ export const MDNS_SERVICES = '_services._dns-sd._udp.local'
 const LABEL_BYTES_MAX = 63
 const NAME_BYTES_MAX = 255
 const TXT_BYTES_MAX = 255
-/** How many seconds others may cache a record: records with a host's address or port, and all other records (mdns.md 2.6). */
+/** TTLs in seconds: HOST_TTL for records with a host's address or port, OTHER_TTL for the rest (mdns.md 2.6). */
 const HOST_TTL = 120
 const OTHER_TTL = 4_500
 /** How many seconds others may cache a pulse (mdns.md 8.2). */
@@ -184,8 +184,8 @@ export function isAsked({ name, type }: MdnsQuestion, record: MdnsRecord): boole
 }
 
 /**
- * Whether a packet came from the node that it describes: if it has addresses of the node's host, the sender's address has to be
- * among them (mdns.md 3.3).
+ * Whether a packet came from the node that it describes. If the packet has A records for the node's host, one of them must be the sender's
+ * address (mdns.md 3.3).
  */
 export function isAt(
   from: string,

@@ -11,23 +11,23 @@ export const SCAN_BITS_MIN = 22
 export const SCAN_PORTS = { from: 25_670, to: 25_797 } as const
 
 const GAP_MS = 50
-/** The delay after a datagram of another scan, for each address of the subnet. */
+/** Each datagram from another node's scan delays our scan by this time, multiplied by the number of addresses in the subnet. */
 const YIELD_MS = 10
 const YIELD_MAX_MS = 30_000
-/** The pause between two rounds, for each address of the subnet. */
+/** The pause between two rounds is this time multiplied by the number of addresses in the subnet. */
 const PAUSE_MS = 100
 const PAUSE_MIN_MS = 10_000
 const RETRY_MIN_MS = 2_000
 const RETRY_MAX_MS = 256_000
 /** The shortest time between the beginnings of two rounds of a node without peers. */
 const LONE_ROUND_MS = 4_000
-/** The mean time between two probes of lost addresses, for each node that shares that work. */
+/** The mean time between two probes of lost addresses, multiplied by the number of nodes that share the probing. */
 const PROBE_MS = 1_000
 /** If a peer returns sooner than this, its absence does not count as a network outage. */
 const OUTAGE_MS = 4_000
 /** Minimum time between two immediate ("hurried") beacons to one address. Many nodes on WiFi may need that long to connect. */
 const HURRY_REST_MS = 60_000
-/** The time between two hurried beacons, for each lost address. Nodes that have lost each other send 500 a second together. */
+/** The gap between two hurried beacons is this time per lost address, so that all nodes together send about 500 a second. */
 const HURRY_GAP_MS = 2
 const LOST_MAX_MS = 86_400_000
 
@@ -77,7 +77,7 @@ export interface ScanProgress {
 export class Scan {
   readonly #options: ScanOptions
   readonly #addresses: readonly string[]
-  /** The one whose last beacon is oldest comes first. */
+  /** The addresses of peers that have exited, least recently probed first. */
   readonly #lost = new Map<string, Lost>()
   /** Lost addresses that get a beacon at once. */
   readonly #hurried = new Set<string>()
@@ -94,7 +94,7 @@ export class Scan {
   /** Other scans delay the round until this time. */
   #freeAt: number
   #probedAt = -NEVER
-  /** Spreads the probes of nodes that have lost a peer together. */
+  /** A random factor from 0 to 2 for the probe interval, so that nodes that lost the same peer do not probe together. */
   #probeShare = 1
 
   constructor(options: ScanOptions, now: number) {
@@ -139,7 +139,7 @@ export class Scan {
     this.#freeAt = Math.min(freeAt, now + YIELD_MAX_MS)
   }
 
-  /** A peer at this address has entered. @param peerCount how many peers the node has with it. */
+  /** A peer at this address has entered. @param peerCount how many peers the node has, including this one. */
   handleEnter(address: string, now: number, peerCount: number): void {
     const lost = this.#lost.get(address)
     this.#forget(address)
@@ -149,7 +149,7 @@ export class Scan {
 
   /** The network is back, so the lost addresses may be too (scan.md 2.9). */
   hurry(now: number): void {
-    // One beacon is enough for two nodes. If each begins above its own address, all have met after half of the time.
+    // Start just above our own address. One beacon per pair of nodes is enough, so all pairs have then met in half the time.
     const own = numberOf(this.#options.address)
     const rankOf = (address: string) => (numberOf(address) - own) >>> 0
     const all = [...this.#lost].sort(([one], [other]) => rankOf(one) - rankOf(other))
@@ -173,7 +173,7 @@ export class Scan {
     this.#hurried.delete(address)
   }
 
-  /** When a lost address gets a beacon that other scans do not delay (scan.md 2.8 to 2.10). */
+  /** When to probe the next lost address. Other nodes' scans do not delay these probes (scan.md 2.8 to 2.10). */
   #probeAt(peerCount: number): number {
     if (this.#hurried.size > 0) return this.#probedAt + HURRY_GAP_MS * this.#lost.size
     if (this.#lost.size === 0) return NEVER

@@ -23,7 +23,7 @@ import {
 export interface Seed {
   /** `tcp://host:port`. A host name can stand for several nodes, one at each of its addresses, and is looked up repeatedly. */
   readonly endpoint: string
-  /** Whether the seed was saved by an earlier run. After some attempts, such a seed is dialled more and more seldom. */
+  /** Whether the seed was saved by an earlier run. After a few failures, such a seed is dialled less and less often. */
   readonly remembered: boolean
 }
 
@@ -74,9 +74,9 @@ interface SeedAddress {
   dialledAt: number
   /** Whether its peer has exited without a goodbye. */
   isLost: boolean
-  /** Whether it waits longer than usual, because a HELLO may disturb its node. */
+  /** Whether the next dial waits longer than usual, because another HELLO may make the node there restart its session. */
   isResting: boolean
-  /** How often it has done so since its peer last entered. */
+  /** How many of these longer waits (`isResting`) there have been since the peer last entered. */
   restCount: number
   lastReason: string | null
 }
@@ -94,7 +94,7 @@ const REST_MS = 300_000
 const PAUSE_MS_PER_SEED = 1_000
 /** Attempts for a seed that was saved by an earlier run. */
 const REMEMBERED_ATTEMPTS = 3
-/** Each further failure makes its pause longer by this factor, so the pause is about a quarter of the time that it has failed. */
+/** Backoff factor for a remembered seed that keeps failing. The pause is then about a quarter of the time since it began to fail. */
 const SELDOM_FACTOR = 1.25
 /** The states that may change when this node gets another address. */
 const MOVABLE: ReadonlySet<SeedStage['type']> = new Set(['waiting', 'self', 'given-up'])
@@ -277,7 +277,7 @@ export class Seeds {
     return addresses.map((address) => formatEndpoint(address, port))
   }
 
-  /** Adds new addresses, and removes those that no seed has any more, unless a node is there. */
+  /** Syncs the address table with the seeds: adds new addresses, and removes those that no seed resolves to, unless they are in use. */
   #follow(now: number): void {
     const wanted = new Set<string>()
     for (const seed of this.#seeds) {
@@ -338,7 +338,7 @@ export class Seeds {
     address.stage = { type: 'waiting', until: now + this.#pauseMs(address) }
   }
 
-  /** The more seeds are absent, the more seldom each is dialled (seeds.md 2.2). */
+  /** The pause before an address is dialled again. It grows with the number of absent seeds (seeds.md 2.2). */
   #pauseMs(address: SeedAddress): number {
     let absentCount = 0
     for (const { stage, isLost } of this.#addresses.values()) {

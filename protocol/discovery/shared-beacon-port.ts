@@ -1,4 +1,4 @@
-// The other nodes of this machine that share the beacon port. A scan reaches only one of them, which answers for all.
+// Tracks the other nodes on this machine that share the beacon port. A scan reaches only one of the nodes, so that node answers for all.
 // Spec: scan.md 3.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -12,14 +12,14 @@ interface SharedBeacon {
 }
 
 const SHARERS_MAX = 64
-/** A little more than the longest interval of beacons. */
+/** How long a stored beacon is used in answers: a little more than the longest beacon interval. */
 const FRESH_MS = 65_000
 /** A rate limit against amplification by scans with a forged source address. */
 const ANSWERS_PER_S_MAX = 256
 
 /** The last beacons of the other nodes at the addresses of this node. */
 export class PortSharers {
-  /** The one that was heard last is at the end. */
+  /** By uuid, the most recently heard node last. */
   readonly #sharers = new Map<Uuid, { readonly beacon: SharedBeacon; readonly at: number }>()
   #countedFrom = Number.NEGATIVE_INFINITY
   #answerCount = 0

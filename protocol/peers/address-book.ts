@@ -5,9 +5,9 @@ import { quotaKeyOf } from '../base/addresses.ts'
 import { formatEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import { NEVER } from '../base/time.ts'
 
-/** The limit for other endpoints of a peer: enough for a node on four networks with IPv4 and IPv6. */
+/** How many alternative endpoints are kept per peer: enough for a node on four networks with IPv4 and IPv6. */
 const OTHER_ENDPOINTS_MAX = 7
-/** If beacons come only from other endpoints for this long, the peer has probably left its endpoint. */
+/** If a peer's beacons come only from alternative endpoints for this long, it has probably left the endpoint that we dial. */
 const ELSEWHERE_MS = 2_500
 /** Minimum time between two probes that are caused by beacons from another endpoint. */
 const ELSEWHERE_REST_MS = 30_000
@@ -32,11 +32,11 @@ export class AddressBook {
   #hereAt: number
   /** When beacons from another endpoint last caused a probe of the peer. */
   #doubtedAt = -NEVER
-  /** Where our last successful dial reached the peer. Empty if it has moved since. */
+  /** The endpoint at which our last successful dial reached the peer. The empty string if the peer has moved since. */
   #reached: string | undefined = undefined
   /** How many dials did not find the peer since the last success. */
   #absentCount = 0
-  /** When the first of them failed. */
+  /** When the first of the dials counted in #absentCount failed. */
   #absentAt = -NEVER
   /** How our dials failed while the peer could connect to us. `refused`: the refusals may come from a firewall, not a closed port. */
   #dialFailure: 'none' | 'unanswered' | 'refused' = 'none'
@@ -58,12 +58,12 @@ export class AddressBook {
     return this.#endpoint
   }
 
-  /** The address that reported the peer. Once it has connected to us, the address of that connection. */
+  /** The address from which the peer was reported or, once the peer has connected to us, the remote address of that connection. */
   get reportedBy(): string {
     return this.#reportedBy
   }
 
-  /** The key under which that address is counted for per-address limits; see quotaKeyOf() (harmony.md 7.10). */
+  /** The key under which `reportedBy` counts toward per-address limits; see quotaKeyOf() (harmony.md 7.10). */
   get reporterKey(): string {
     return this.#reporterKey
   }
@@ -78,7 +78,7 @@ export class AddressBook {
     return this.#hasShared
   }
 
-  /** Since when the peer has not been at its endpoint, if several dials have found that. */
+  /** When a dial first failed to find the peer at its endpoint. Undefined until ABSENT_MAX dials have failed that way. */
   get missingSince(): number | undefined {
     return this.#absentCount >= ABSENT_MAX ? this.#absentAt : undefined
   }
@@ -99,7 +99,7 @@ export class AddressBook {
 
   // Reports from discovery and from the peer.
 
-  /** The peer was reported at an endpoint, which is tried next. */
+  /** Records an endpoint at which the peer was reported, as the next one to try. */
   handleReport(endpoint: string): void {
     if (endpoint === this.#endpoint || endpoint === this.#others?.[0]) return
     const others = this.#others?.filter((other) => other !== endpoint) ?? []
@@ -123,11 +123,11 @@ export class AddressBook {
     return isQuiet && isRested
   }
 
-  /** The peer has connected to us from an address. @param isResumed whether it continues its contact. */
+  /** Records the address from which the peer has connected to us. @param isResumed whether the connection resumes a session. */
   handleAccepted(address: string, { isResumed = false } = {}): void {
     const former = this.#reached || this.#endpoint
     if (isResumed && address !== this.#reportedBy && this.isOnReporterHost(former)) {
-      // A node keeps its port when it moves. Another machine may get its former address, and refuse our dials.
+      // The peer has moved, so guess its new address with the old port. Another machine may get the old address, and refuse our dials.
       this.#guessed = formatEndpoint(address, parseEndpoint(former)?.port ?? 0)
       this.handleReport(this.#guessed)
       this.#reached = ''
@@ -153,7 +153,7 @@ export class AddressBook {
    * @returns whether the peer counts as absent.
    */
   handleOutcome(outcome: Outcome, now: number, { isPresent = false } = {}): boolean {
-    // Anybody can report a present peer at an endpoint where it never was.
+    // Failures count as absence only at the endpoint where we last reached a present peer, because anybody can report a false one.
     const isUnverified = isPresent && (this.#reached ?? this.#endpoint) !== this.#endpoint
     const isMissed =
       outcome === 'forgotten' || (outcome === 'absent' && this.#dialFailure !== 'refused')
@@ -177,7 +177,7 @@ export class AddressBook {
     this.#hasShared = true
     this.#denied = undefined
     if (this.#absentCount > 0 && this.#reached === undefined) this.#dialFailure = 'refused'
-    // A new connection clears the flag. Otherwise both nodes might share each other's new connection, and so close all of them.
+    // Reset #dialFailure for a new connection. Otherwise both nodes might share each other's new connection, and so close all of them.
     else if (this.#dialFailure !== 'refused') this.#dialFailure = isNew ? 'none' : 'unanswered'
     this.#absentCount = 0
   }
@@ -195,14 +195,14 @@ export class AddressBook {
     this.#rotate()
   }
 
-  /** Switches to the endpoint that was reported last, unless beacons still come from the present one. */
+  /** Switches to the most recently reported endpoint, unless beacons still come from the current endpoint. */
   #leaveIfQuiet(now: number): void {
     if (now - this.#hereAt < ELSEWHERE_MS) return
     this.#hereAt = now
     this.#rotate()
   }
 
-  /** Switches to the endpoint that was reported last. The present one becomes the last choice. */
+  /** Switches to the most recently reported endpoint. The current endpoint becomes the last choice. */
   #rotate(): void {
     const next = this.#others?.shift()
     if (next === undefined) return

@@ -9,15 +9,15 @@ const LATE_MS = 1_000
 /** Larger than the floating-point error of adding two times, but too small to notice. */
 const ROUNDING_MS = 0.001
 
-/** Converts between the time of the caller and the time in which this node has run. */
+/** Converts between the caller's clock and a clock that stops while the process is suspended. */
 export class AwakeClock {
-  /** The time of the present input. Only advance() sets it. */
+  /** The time of the input that is being handled. Only advance() sets it. */
   now: number
   #sleptMs = 0
   #wokeAt = -NEVER
 
   constructor() {
-    // If the field were initialized as a number, it would be boxed on the heap for each call that takes it (docs/adr/0007).
+    // Assigned here because, with a numeric field initializer, `now` would be boxed for each call that it is passed to (docs/adr/0007).
     this.now = 0
   }
 
@@ -33,7 +33,7 @@ export class AwakeClock {
    */
   advance(callerNow: number, dueAt: number): boolean {
     const now = callerNow - this.#sleptMs
-    // All messages of a read have the same time, and storing it again would allocate.
+    // Store the time only if it changed, because storing allocates, and all messages of one read have the same time.
     if (now !== this.now) this.now = now
     if (now - dueAt <= LATE_MS) return false
     this.#sleptMs = callerNow - dueAt

@@ -13,7 +13,7 @@ export const TIMED_OUT_MS = 2_000
 
 /** The initial window: how many attempts may be in progress before one is answered. */
 const INITIAL_WINDOW = 2
-/** Caps the windows of all nodes together. If all start on a congested network, none of them ever measures the base delay. */
+/** Caps the sum of all nodes' windows. Needed because nodes that start on an already congested network never measure the base delay. */
 const CROWD_WINDOW_MAX = 250
 /** The window grows only until attempts follow each other at this interval. */
 const SPACING_MS = 25
@@ -23,7 +23,7 @@ const DECREASE_FACTOR = 0.7
 const [GROWTH_MS, HARMLESS_MS] = [50, 125]
 /** TCP retransmits its SYN after this time, so a longer round trip is never taken as the path's base delay. */
 const BASE_DELAY_MS_MAX = 1_000
-/** An answer that takes this much longer than the last ones has lost a packet. */
+/** An answer that takes this much longer than recent answers is taken as a sign of packet loss. */
 const LOSS_MS = 400
 /** After a loss, a round trip longer than this is attributed to queueing. */
 const LOSSY_BASE_DELAY_MS_MAX = 250
@@ -34,7 +34,7 @@ const PAUSE_MS_MAX = 4_000
 const LATE_COUNT_MAX = 6
 /** After this time without an attempt, the base delay is forgotten, because the network may have changed. */
 const MEMORY_MS = 5_000
-/** The delay that is assumed for each node of the crowd, until a first dial has been answered or has timed out. */
+/** Until a first dial is answered or times out, the delay is guessed as this much per known node, up to the maximum. */
 const [GUESS_MS_PER_NODE, GUESS_MS_MAX] = [10, 1_000]
 
 /** Describes one kind of attempt: a dial or a PING. */
@@ -63,7 +63,7 @@ export class Pace {
   /** When each attempt in progress began, the oldest first. */
   #beganAts: number[] = []
   #window = 1
-  /** Window growth from timely answers. Deferred while older attempts are open, because near peers say nothing about far ones. */
+  /** Window growth earned by timely answers. Applied once no older attempt is open, because near peers say nothing about far ones. */
   #windowGrowth = 0
   #leastMs = NEVER
   /** The delays of the last three answers. */
@@ -165,7 +165,7 @@ export class Pace {
     return Math.max(patienceMs, slowMs, guessMs)
   }
 
-  /** Records a delay. @returns `excessMs`: by how much the last answers are late. One lost packet hardly changes that. */
+  /** Records the delay of an answer. @returns `excessMs`: how late recent answers are. It uses the median, to ignore one lost packet. */
   #recordDelay(ms: number): { readonly isLate: boolean; readonly excessMs: number } {
     this.#lastMs = [...this.#lastMs.slice(-2), ms]
     const sorted = this.#lastMs.toSorted((one, other) => one - other)

@@ -47,12 +47,12 @@ type HelloMessage = ZreMessage & { readonly type: 'hello' }
 
 /** How long a peer whose HELLO arrived waits for our dial. */
 const GREETED_WAIT_MS = 100
-/** Multiplies that wait if both nodes dialled at once and the peer will probably redial first. */
+/** Multiplies GREETED_WAIT_MS if both nodes dialled at once and the peer will probably redial first. */
 const CROSSED_WAITS = 4
 
 // Connections that we dialled.
 
-/** A dial succeeded. The node at the endpoint may be another one that now has the port. */
+/** Handles a successful dial. The node that answered may not be the peer, but another node that has taken over its port. */
 export function handleReached(
   core: Core,
   peer: PeerRecord,
@@ -153,7 +153,8 @@ function handleContinued(
   const { inbound } = peer
   const wasShared = inbound !== undefined && inbound === peer.outbound
   const isShareable = wasShared || !peer.isUp
-  // Accepted connections have the numbers -1, -2, -3, ... If we already write to the peer, it may have confirmed more since it dialled.
+  // Close a connection whose handshake is stale: a newer one was accepted (ids count down: -1, -2, ...), or the peer has confirmed more
+  // messages since it dialled.
   const isDelayed = inbound !== undefined && connection > inbound
   if (isDelayed || (isShareable && read < (peer.mailbox.kept?.confirmed ?? 0))) {
     core.connections.close(connection, 'its handshake was delayed')
@@ -188,7 +189,7 @@ export function handlePendingMessage(
   const peer = core.peers.get(pending.uuid)
   if (message.type !== 'hello') {
     core.count('before-hello')
-    // libzmq connects again by itself and continues as if nothing had happened. Our next HELLO makes its node greet again.
+    // libzmq reconnects without sending a new HELLO. So set a deadline, after which we send another HELLO to make the peer greet again.
     if (peer?.contact === 'greeted' && !core.probes.isProbed(peer)) {
       expectAnswer(core, peer, { cause: 'link', ms: ANSWER_TIMEOUT_MS })
     }
@@ -238,7 +239,7 @@ function handleNewcomer(
   }
 }
 
-/** A connection now belongs to its peer. Reading stops until our own connection is ready. */
+/** Assigns a pending connection to the peer that sent the HELLO. Reading from it pauses until our own connection is ready. */
 export function accept(core: Core, pending: PendingConnection, hello: Hello): void {
   const { connection, uuid, address } = pending
   const endpoint = reachable(hello.endpoint, address)
@@ -262,7 +263,7 @@ export function accept(core: Core, pending: PendingConnection, hello: Hello): vo
   if (connectsFromItsEndpoint(peer)) core.refusals.excuse(peer.endpoint)
   core.effects.push({ type: 'hold', connection })
   if (peer.link.state !== 'down') return
-  // The peer is there, so its dial can be soon. A minimum pause remains, so that a peer cannot keep us busy.
+  // The peer is running, so dial it soon. Keep a minimum pause, so that a peer cannot make us dial in a tight loop.
   core.dials.waitAtMost(peer, waitMs)
   shareIfCrowded(core, peer)
 }
@@ -283,7 +284,7 @@ function adoptHelloEndpoint(
     const isElsewhere = !leadsTo(core, address, peer)
     const isDoubtful = isElsewhere || (!peer.named && peer.mailbox.waiting.messages > 0)
     if (peer.link.state !== 'down' && isDoubtful) {
-      // Only unverified discovery says that the node we dialled has this uuid, and anybody can claim any uuid.
+      // Abort our dial or connection: only discovery says that the node there has this uuid, and anybody can claim any uuid.
       core.count('greeted-elsewhere')
       abortOutbound(core, peer, 'its HELLO names another endpoint')
       // Both nodes may have dialled each other at different addresses. Only one of them must change its connection (harmony.md
@@ -299,7 +300,7 @@ function adoptHelloEndpoint(
   return waitMs
 }
 
-/** Both greetings are valid: the application sees the peer from now on. */
+/** Emits `enter` once both HELLOs are exchanged. The application sees the peer from now on. */
 export function enter(core: Core, peer: PeerRecord): void {
   core.probes.withdraw(peer)
   core.strangers.handleEntered(peer)
@@ -316,7 +317,7 @@ export function enter(core: Core, peer: PeerRecord): void {
   if (connection !== undefined && isAccepted(connection))
     core.effects.push({ type: 'resume', connection })
   if (core.probes.about(peer)?.newcomer !== undefined) startProbe(core, peer, 'restart')
-  // We greeted the peer some time ago, so it may have forgotten that, unless its HELLO came over our connection. Ask it.
+  // Probe the peer if our HELLO is so old that it may have forgotten us. Not needed if its HELLO came over our connection.
   if (
     peer.resumable &&
     isAccepted(connection ?? -1) &&
@@ -357,9 +358,9 @@ export function handleRestart(
 // Seeds: nodes of which only the endpoint is known.
 
 /**
- * A seed identified itself. Its connection, and our HELLO on it, now belong to that peer (harmony.md 8.2).
- * @returns false if it is this node, or a peer with a better connection. The connection of the seed is closed then, and a peer
- * that this node has not reached is dialled at the endpoint of the seed.
+ * Turns a seed that has identified itself into a peer, which keeps the seed's connection and our HELLO on it (harmony.md 8.2).
+ * @returns false if the seed is this node, or a peer with a better connection. The seed's connection is then closed, and a peer that we
+ * have not reached yet is dialled at the seed's endpoint.
  */
 function identify(core: Core, seed: PeerRecord, uuid: Uuid): boolean {
   const { endpoint } = seed
@@ -404,7 +405,7 @@ function seedOf(
   return undefined
 }
 
-/** Whether we dial a peer at this address, or by loopback if the address is ours. */
+/** Whether the peer's endpoint leads to `address`: its host is that address, or is loopback while the address is one of ours. */
 function leadsTo(core: Core, address: string, { endpoint }: PeerRecord): boolean {
   const { host } = parseEndpoint(endpoint) as { readonly host: string }
   const isOurs = (own: OwnEndpoint) => parseEndpoint(own.endpoint)?.host === address
@@ -443,7 +444,7 @@ function isSuccessor(later: Headers, former: Headers): boolean {
   )
 }
 
-/** A node that cannot persist its start counter sends the same incarnation each time. So does a clone of it (harmony.md 9.2). */
+/** Whether two HELLOs have the same id and incarnation, as from a clone or a node that cannot save its start counter (harmony.md 9.2). */
 function isSameStart(one: Headers, other: Headers): boolean {
   const count = incarnationOf(one)
   return one[ID_HEADER] === other[ID_HEADER] && count > 0 && count === incarnationOf(other)
@@ -454,7 +455,7 @@ function incarnationOf(headers: Headers): number {
   return /^\d{1,15}$/.test(text) ? Number(text) : 0
 }
 
-/** Whether a peer does not answer, or cannot because a connection is missing. */
+/** Whether a peer is silent, or lacks a connection in one of the two directions. */
 function isLost(peer: PeerRecord): boolean {
   return !peer.whole || peer.liveness.state === 'silent'
 }

@@ -46,7 +46,7 @@ function isOneWay({ link }: PeerRecord, now: number): boolean {
   return 'downAt' in link && now - link.downAt >= SHARE_AFTER_MS
 }
 
-/** @param isNew whether the peer's received count is fresh from a handshake. */
+/** Starts sending over the peer's inbound connection. @param isNew whether a handshake has just told us how many messages it received. */
 function share(core: Core, peer: PeerRecord, { isNew }: { readonly isNew: boolean }): void {
   const { inbound } = peer
   if (inbound === undefined || !mayShare(peer)) return
@@ -86,7 +86,7 @@ export function receiveOverOutbound(
   message: ZreMessage,
 ): boolean {
   if (core.endpoint === undefined) {
-    // A stopping node still needs the answers to its PINGs, so it stops reading its own connection only now (harmony.md 6.5).
+    // This node is stopping. It kept reading its own connection for PING answers, and stops at the first message (harmony.md 6.5).
     core.effects.push({ type: 'hold', connection })
     return false
   }
@@ -114,8 +114,8 @@ export function receiveOverOutbound(
 }
 
 /**
- * A peer that cannot dial this node sends its HELLO over our connection. Neither side notices if that connection is dead, so
- * the peer is asked, and our connection is renewed if there is no answer (harmony.md 5.13).
+ * Pings a peer that got our HELLO but has not sent its own, and redials if there is no answer. A peer that cannot dial us sends its HELLO
+ * over our connection, and neither side would otherwise notice that this connection is dead (harmony.md 5.13).
  */
 export function checkGreeted(core: Core, peer: PeerRecord): void {
   if (!mayShare(peer)) return

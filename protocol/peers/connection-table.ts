@@ -11,7 +11,7 @@ import type { ConnectionId, Link } from './link-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 import type { Suspects } from './quiet-peer-queue.ts'
 
-/** The parts that have to know when a link changes. */
+/** The components of the peer machine that are notified when a link changes. */
 interface Listeners {
   readonly clock: AwakeClock
   readonly confirmations: Confirmations
@@ -25,11 +25,11 @@ export function isAccepted(connection: ConnectionId): boolean {
   return connection < 0
 }
 
-/** The connections whose peer is known. PendingConnections has the others. */
+/** The connections whose peer is known. Until then, an accepted connection is in PendingConnections. */
 export class Connections {
   readonly #listeners: Listeners
   readonly #peers = new Map<ConnectionId, PeerRecord>()
-  /** One peer for each endpoint, because an inbox keeps one connection from this node. */
+  /** The peer that owns each endpoint. There is only one, because an inbox keeps only one connection from this node. */
   readonly #owners = new Map<string, PeerRecord>()
   #dialCount = 0
 
@@ -80,7 +80,7 @@ export class Connections {
     this.#listeners.effects.push({ type: 'share', connection })
   }
 
-  /** The connection that we dialled for one peer leads to another one. */
+  /** Moves our outbound connection from one peer record to another, because it turned out to lead to `to`. */
   handOver(from: PeerRecord, to: PeerRecord): void {
     const { link } = from
     if (link.state !== 'own') return

@@ -6,13 +6,13 @@ import { NEVER } from '../base/time.ts'
 import type { Mark } from './mailbox.ts'
 import type { PeerRecord } from './peer-record.ts'
 
-/** The time between writing a message and asking its peer. */
+/** The delay between writing a message and sending the PING that asks the peer to confirm it. */
 const INTERVAL_MS = 100
 
 /** An unanswered ZMTP PING, and the mailbox position at which it was sent. */
 export interface Request extends Mark {
   readonly at: number
-  /** When data last came back over the link, or `at`. */
+  /** When data last arrived over the link. Initially the time at which the PING was sent. */
   progressAt: number
 }
 
@@ -22,7 +22,7 @@ export class Confirmations {
   readonly #requests = new Map<PeerRecord, Request>()
   #at = NEVER
 
-  /** Something was written to a peer. */
+  /** Notes that something was written to a peer, so that it is asked for a confirmation soon. */
   add(peer: PeerRecord, now: number): void {
     if (this.#requests.has(peer)) return
     this.#peers.add(peer)
@@ -34,7 +34,7 @@ export class Confirmations {
     return this.#requests.get(peer)
   }
 
-  /** A peer is asked now. @returns false if it has not answered the last request. */
+  /** Records that a confirmation request is being sent to a peer. @returns false if its previous request is still unanswered. */
   request(peer: PeerRecord, now: number): boolean {
     if (this.#requests.has(peer)) return false
     const { messages, contents } = peer.mailbox.mark()
@@ -54,7 +54,7 @@ export class Confirmations {
     if (request !== undefined) request.progressAt = now
   }
 
-  /** A peer has read everything up to a position. Without one, up to our request. */
+  /** Confirms a peer's messages up to `mark`, by default up to the position of our pending request. */
   handleAnswer(peer: PeerRecord, mark: Mark | undefined = this.#requests.get(peer)): void {
     this.#requests.delete(peer)
     if (mark !== undefined) peer.mailbox.confirm(mark)

@@ -5,7 +5,7 @@ import { NEVER } from '../base/time.ts'
 
 const PAUSE_MIN_MS = 100
 const PAUSE_MAX_MS = 2_000
-/** After a connection that lasted this long, the pauses start short again. */
+/** After a connection has lasted this long, the backoff is reset. */
 const STABLE_MS = 10_000
 
 /** When a peer was last dialled, and how often that failed. */
@@ -54,7 +54,7 @@ export class Backoff {
     return true
   }
 
-  /** The earliest time for the next dial. A minimum pause remains, so that a peer cannot keep us busy. */
+  /** The earliest time for the next dial. Keeps a minimum pause after a failure, so that a peer cannot make us dial in a tight loop. */
   soonest(now: number): number {
     return Math.max(now, this.#failedAt + PAUSE_MIN_MS)
   }

@@ -21,15 +21,15 @@ export interface DialFailure {
   readonly nobodyListens?: boolean
   /** Whether the other side closed the connection during the handshake, as a forwarded port does if nobody listens behind it. */
   readonly isEarly?: boolean
-  /** Whether the peer answers but does not know the contact. */
+  /** Whether the peer answers but does not know the session. */
   readonly isForgotten?: boolean
 }
 
-/** A dial that takes this much longer than others is started again when the HELLO of the peer arrives. */
+/** When a peer's HELLO arrives, our dial to it is restarted if it has already taken this much longer than recent dials. */
 const UNANSWERED_MS = 1_000
 /** Time between two dials to a present peer if nobody listens at its endpoint. */
 const ABSENT_WAIT_MS = 250
-/** The same, once several dials have not found the peer. */
+/** Time between two dials to a present peer once several dials have not found it. */
 const MISSING_WAIT_MS = 500
 /** How long a missing peer is kept at most without a sign of life, so that long timeouts do not hide a crash. */
 const MISSING_MS_MAX = 3_000
@@ -128,7 +128,7 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
   markUnreachable(core, peer, reason)
   core.probes.withdraw(peer)
   core.change(peer, 'lose-ours')
-  // An overdue peer was kept until now only because its dial could still have succeeded (harmony.md 6.3).
+  // Forget an overdue peer now: it was kept only because this dial could still have succeeded (harmony.md 6.3).
   const isOverdue = core.now - peer.sinceAt >= core.options.expiredTimeoutMs
   if (isOverdue || (failure.nobodyListens && isOldGossip(core, peer))) {
     forget(core, peer, reason)
@@ -138,7 +138,7 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
   core.dials.retry(peer)
 }
 
-/** Gossip reports a node every second until its entry expires (gossip.md 5.3). */
+/** Whether a peer is known only from a gossip entry that seems to have expired. Live entries are reported every second (gossip.md 5.3). */
 function isOldGossip({ now }: Core, { source, proven, reportedAt }: PeerRecord): boolean {
   return source === 'gossip' && !proven && now - reportedAt >= UNREPORTED_MS
 }
@@ -153,20 +153,21 @@ function outcomeOf(
 }
 
 /**
- * Whether we sent our HELLO over the peer's connection, and it may be unread. Then the peer's inbox cannot know the session, but the peer's
- * next dial resumes it. If that dial does not come, the peer has forgotten this node (harmony.md 5.7).
+ * Whether the peer may not have read our HELLO yet, because we sent it over the peer's own connection. If so, it is no error that its inbox
+ * does not know the session: the peer's next dial resumes it. If that dial does not come in time, the peer has forgotten this node
+ * (harmony.md 5.7).
  */
 function mayLackHello({ now, options }: Core, { addressBook, mailbox, link }: PeerRecord): boolean {
   const isRecent = 'downAt' in link && now - link.downAt < options.expiredTimeoutMs / 2
   return isRecent && addressBook.hasShared && mailbox.kept?.confirmed === 0
 }
 
-/** A present peer is not at its endpoint. With other evidence that it is gone, its session ends without the delay of endIfGone(). */
+/** Handles a present peer that is not at its endpoint. With other evidence that it is gone, its session ends now, not in endIfGone(). */
 function handleAbsence(core: Core, peer: PeerRecord, failure: DialFailure): void {
   const { reason, isForgotten, nobodyListens } = failure
   const cause = core.probes.about(peer)?.cause ?? 'link'
   const isMissing = peer.addressBook.missingSince !== undefined
-  // A closed handshake counts only for a peer that is evasive already.
+  // A handshake that was closed early (no `nobodyListens`) is evidence too, because it gets here only if the peer is already evasive.
   const isExpected = cause === 'goodbye' || cause === 'restart' || !nobodyListens
   if (isMissing && (isForgotten || (isExpected && peer.inbound === undefined))) {
     core.end(peer, { cause, reason })
@@ -176,7 +177,7 @@ function handleAbsence(core: Core, peer: PeerRecord, failure: DialFailure): void
 }
 
 /**
- * Ends the contact with a peer that has been missing for a while without a sign of life. A firewall that resets connections, or a
+ * Ends the session with a peer that has been missing for a while without a sign of life. A firewall that resets connections, or a
  * machine that has got the address of the peer, looks like a crash at first (harmony.md 5.7).
  */
 export function endIfGone(core: Core, peer: PeerRecord): boolean {
@@ -188,7 +189,7 @@ export function endIfGone(core: Core, peer: PeerRecord): boolean {
   return true
 }
 
-/** Whether a new node has entered from a peer's machine since that peer was lost, which rules out a firewall as the cause. */
+/** Whether a new node has entered from a peer's machine since that peer was lost. If so, no firewall explains the loss. */
 function hasSuccessor({ peers }: Core, { link, liveness, addressBook }: PeerRecord): boolean {
   const lostAt = Math.max('downAt' in link ? link.downAt : NEVER, liveness.lastAt)
   for (const other of peers.values()) {
@@ -209,7 +210,7 @@ export function redialElsewhere(core: Core, peer: PeerRecord): void {
 export function abortOutbound(core: Core, peer: PeerRecord, reason: string): void {
   core.connections.closeOutbound(peer, reason)
   core.probes.withdraw(peer)
-  // The contact with a present peer continues without connections.
+  // The session with a present peer continues without connections.
   if (!peer.present) core.change(peer, 'lose-ours')
 }
 
@@ -256,9 +257,9 @@ function isUnclaimed({ contact, link, named, isSeed }: PeerRecord): boolean {
 }
 
 /**
- * Decides between two peers with the same endpoint. The owner loses it if the other peer's HELLO came from that host, and the owner has not
- * sent a HELLO or does not answer a dial. An owner may exist only because of a corrupt beacon, so an unverified owner never keeps the
- * endpoint from a present peer (harmony.md 2.10).
+ * Takes an endpoint from its `owner` for `peer`, and returns whether it did. That happens if the HELLO of `peer` came from that host, and
+ * the owner has sent no HELLO or does not answer a dial. An unverified owner also yields to a present peer, because it may exist only
+ * because of a corrupt beacon (harmony.md 2.10).
  */
 function yieldsEndpoint(core: Core, owner: PeerRecord, peer: PeerRecord): boolean {
   const isAbsent = owner.inbound === undefined || isUnanswered(core, owner)
@@ -276,7 +277,7 @@ function waitForEndpoint(core: Core, peer: PeerRecord, owner: PeerRecord): void 
   core.count('endpoint-taken')
   const reason = 'another peer is at its endpoint'
   if (peer.present && owner.isUp && owner.named) {
-    // The inbox there said that it belongs to the other peer.
+    // The inbox identified itself as `owner`, so `peer` does not listen at this endpoint.
     handleDialFailure(core, peer, { reason, nobodyListens: true })
     return
   }

@@ -1,4 +1,4 @@
-// The dial scheduler: has the queue of waiting peers and the dials in progress, and keeps a single source from using all dials.
+// The dial scheduler: queues the peers that wait for a dial, tracks the dials in progress, and keeps one source from using all slots.
 // Spec: harmony.md 2.8, 2.14, 7.3, 7.11, 7.12, 7.14 and 7.15.
 
 import { isLoopback } from '../base/addresses.ts'
@@ -21,9 +21,9 @@ const CROWD_SPREAD_MS = 200
 const PATIENCE_MS = 5_000
 /** Peers that wait for their first dial do not expire for this long after another peer has answered a dial. */
 const SLOW_MS = 15_000
-/** One address may cause a quarter of the dials in progress to nodes that never entered. */
+/** Nodes that were reported by one address and never entered may use at most a quarter of the dial slots. */
 const REPORTER_SHARE = 4
-/** Each dial without an answer delays other peers of the same source by this time, which allows 20 a second. */
+/** Each unanswered dial delays the other peers from the same discovery source by this time, which allows 20 such dials a second. */
 const UNANSWERED_DIAL_MS = 50
 /** How many unanswered dials one source may cause before it is rate-limited, as a multiple of `dialsMax`. */
 const UNANSWERED_BURST_FACTOR = 4
@@ -62,7 +62,7 @@ interface Dial {
  * nodes.
  */
 interface DialQueue {
-  /** The dials in progress of its pool, the oldest first. */
+  /** The dials in progress of the DialPool that this queue belongs to, the oldest first. */
   readonly dials: Map<PeerRecord, Dial>
   /** Peers whose time has not come, the next one first. */
   readonly later: Heap<QueuedDial>
@@ -95,9 +95,9 @@ export class Dials {
   readonly #penaltyMsMax: number
   readonly #waiting = new Map<PeerRecord, QueuedDial>()
   #queuedCount = 0
-  /** For peers that have sent a HELLO before. */
+  /** The pool for peers that have sent a HELLO before. */
   readonly #proven: DialPool
-  /** For all other peers. */
+  /** The pool for peers that have never sent a HELLO. */
   readonly #unproven: DialPool
   readonly #queues: readonly DialQueue[]
   /** Dials in progress to nodes that never entered, by the address that reported them (see quotaKeyOf()). */
@@ -183,15 +183,15 @@ export class Dials {
   }
 
   /**
-   * A peer was not found at an endpoint. Other peers that were reported there wait until its next dial (harmony.md 2.14).
+   * Records that `peer` was not found at an endpoint. Other peers reported there then wait for the next dial to `peer` (harmony.md 2.14).
    */
   markVacant(endpoint: string, peer: PeerRecord): void {
     if (this.#waiting.has(peer)) this.#vacant.set(endpoint, { peer, at: this.#clock.now })
   }
 
   /**
-   * Until when a peer waits because another one was not found at its endpoint. -Infinity if the peer was heard since, or need not
-   * wait.
+   * Until when a peer's dial is deferred because another peer was not found at the same endpoint. -Infinity if it is not deferred, for
+   * instance because the peer was heard since.
    */
   vacantUntil(peer: PeerRecord): number {
     const vacant = this.#vacant.get(peer.endpoint)
@@ -228,7 +228,7 @@ export class Dials {
     return this.#wakeAt
   }
 
-  /** A dial begins. @returns an older dial that has to end for it, if any. */
+  /** Records the start of a dial. @returns the oldest dial's peer if all slots were taken. The caller has to abort that dial. */
   begin(peer: PeerRecord): PeerRecord | undefined {
     const { now } = this.#clock
     const { dials, pace } = this.#waiting.get(peer)?.queue ?? this.#queueOf(peer)
@@ -351,8 +351,8 @@ export class Dials {
   }
 
   /**
-   * The rank of a peer while most dials for its source get no answer. Peers that were never tried come first, the newest before
-   * the others, so that a flood that came earlier does not delay them.
+   * The rank of a waiting peer. Peers from an unreliable source come last. Among them, untried peers come first, newest first, so that an
+   * earlier flood of false reports does not delay them.
    */
   #rankOf({ peer }: QueuedDial): number {
     const source = sourceOf(peer)
@@ -380,7 +380,7 @@ export class Dials {
     return source === undefined ? -NEVER : this.#penaltyUntilOf(source) - this.#penaltyMsMax
   }
 
-  /** Dials in progress because of the same reporter. 0 for peers that have entered before. */
+  /** How many dials in progress were caused by the address that reported this peer. 0 for peers that have entered before. */
   #reporterDialCount({ met, addressBook }: PeerRecord): number {
     return met ? 0 : (this.#byReporter.get(addressBook.reporterKey) ?? 0)
   }

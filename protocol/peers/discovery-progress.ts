@@ -14,7 +14,7 @@ import type { PeerRecord } from './peer-record.ts'
  */
 export const LISTEN_MS = 2_000
 
-/** How long a lost machine is remembered. One that is gone for good must not slow down every Sync for ever. */
+/** How long a lost machine is remembered. Limited, so that a machine that is gone for good does not slow down every Sync for ever. */
 const MISSED_MS = 86_400_000
 const MISSED_MAX = 256
 const SEEDS_MAX = 1_024
@@ -32,7 +32,7 @@ export class Search {
   /** The nodes on which a Sync has timed out. Undefined until that happens. */
   #givenUp: RecentMap<Uuid, true> | undefined
 
-  /** A Sync has given up on a node. Its record expires soon, and the next member list would otherwise make it look new. */
+  /** Remembers a node on which a Sync has given up. Its peer record expires soon, and the next member list would make it look new. */
   handleGivenUp(uuid: Uuid): void {
     this.#givenUp ??= new RecentMap(MISSED_MAX)
     this.#givenUp.set(uuid, true)
@@ -56,7 +56,7 @@ export class Search {
     return this.#seeds?.has(endpoint) === true
   }
 
-  /** A peer has expired. A broken network may be the cause, unless it ran on this machine. */
+  /** Remembers the machine of an expired peer as lost, because the network may be broken. Loopback peers are ignored. */
   handleExpired(peer: PeerRecord, now: number): void {
     const host = hostOf(peer.endpoint)
     if (isLoopback(host)) return

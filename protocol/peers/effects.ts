@@ -14,12 +14,12 @@ import type { ContactOffer } from './session-resumption.ts'
 export type LinkChange =
   | {
       readonly type: 'up'
-      /** The identity that the other side named, if it did. */
+      /** The uuid that the other side sent in its handshake, if any. */
       readonly uuid: Uuid | undefined
       readonly address: string
-      /** Whether its ZMTP answers a PING. */
+      /** Whether the peer answers ZMTP PINGs. */
       readonly answers: boolean
-      /** For an accepted connection: the message after which an older Lyre wants to continue. This node refuses that. */
+      /** For an accepted connection: the sequence after which an older version of Lyre wants to resume. This node refuses such requests. */
       readonly sequence: number | undefined
       /** This node's own address on the connection, if known. */
       readonly localAddress?: string
@@ -40,7 +40,7 @@ export type LinkChange =
       readonly reason: string
       /** The rule that the other side broke. */
       readonly rule?: string
-      /** Its address. */
+      /** The address of the other side. */
       readonly address?: string
     }
   | {
@@ -106,9 +106,9 @@ export interface Trace {
 export interface Continuation {
   /** Messages that were written and may not have been read. */
   readonly kept: KeptMessages
-  /** How many messages of the peer this node has. */
+  /** How many messages this node has received from the peer. */
   readonly received: number
-  /** Set if these messages did not get through over earlier connections. */
+  /** Set if the messages in `kept` did not get through over earlier connections. */
   readonly jam?: JamClaim | undefined
 }
 
@@ -118,7 +118,7 @@ export type Effect =
       readonly type: 'dial'
       readonly connection: ConnectionId
       readonly endpoint: string
-      /** Always undefined. Earlier versions continued after this message. */
+      /** Always undefined. In earlier versions, the sequence after which the connection resumed. */
       readonly sequence: number | undefined
       readonly continues?: Continuation | undefined
     }

@@ -14,11 +14,11 @@ import type { Core, Ending } from './shared-state.ts'
 
 /** How long to wait for the last messages of a peer after a connection broke. */
 const LAST_MESSAGES_MS = 250
-/** Our HELLO makes some nodes close their connection and greet again. That takes no longer than this. */
+/** How long to allow for nodes that react to our HELLO by closing their connection and sending a new HELLO. */
 const GREET_AGAIN_MS = 1_500
 /** A connection that breaks this soon after its dial counts as a failed dial. */
 const SHORT_LIVED_MS = 50
-/** After these causes, unsent messages wait for the peer to come back. */
+/** The exit causes after which unsent messages stay queued, in case the peer comes back. */
 const KEEPING: ReadonlySet<ExitCause> = new Set(['link', 'restart', 'sequence', 'stop'])
 
 type Loss = LinkChange & { readonly type: 'lost' | 'refused' }
@@ -83,8 +83,8 @@ function causeOf(core: Core, peer: PeerRecord): ExitCause {
 }
 
 /**
- * Ends a contact. The node is dialled again, unless it said goodbye or was away for too long.
- * @returns a connection with a HELLO of the same node that waited for this.
+ * Ends the session with a peer. The peer is dialled again, unless it said goodbye or was away for too long.
+ * @returns the pending connection, if any, that sent a HELLO with the same uuid and was waiting for this session to end.
  */
 export function end(core: Core, peer: PeerRecord, ending: Ending): PendingConnection | undefined {
   const { cause, reason, keepsOutbound = false } = ending
@@ -93,7 +93,7 @@ export function end(core: Core, peer: PeerRecord, ending: Ending): PendingConnec
   const newcomer = probe?.newcomer
   const isReplaced = ending.isReplaced === true || probe?.isReplaced === true
   const wasPresent = peer.present
-  // A resumable peer that still reads from our connection gets everything that was written to it.
+  // If our connection stays open, a resumable peer still reads everything written to it, so those messages are not lost.
   const isRead = keepsOutbound && peer.resumable
   if (core.change(peer, keepsOutbound ? 'lose-theirs' : 'end')) {
     leave(core, peer, cause, { isReplaced, isRead })

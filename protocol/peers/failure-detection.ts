@@ -65,7 +65,7 @@ function handleKnownEndpoint(core: Core, peer: PeerRecord, { endpoint, source }:
       return
     }
   }
-  // The node there is either another one or has forgotten us, so its beacons must not keep the contact alive.
+  // Ignore beacons from an endpoint that did not recognize our session: the node there is not the peer, or has forgotten us.
   const isDenied = peer.present && peer.addressBook.isDenied(endpoint)
   if (!isDenied) peer.liveness.handleBeacon(core.options, now)
   if (!peer.isUp) {
@@ -88,7 +88,7 @@ function handleNewEndpoint(core: Core, peer: PeerRecord, endpoint: string): void
     else follow(core, peer)
     return
   }
-  // A HELLO takes precedence over other reports, unless they name the same host.
+  // Once the peer has sent a HELLO, its endpoint takes precedence, so accept only reports on the same host.
   if (!peer.heard || peer.addressBook.isOnReporterHost(endpoint))
     peer.addressBook.handleReport(endpoint)
   if (peer.heard) followMoveAfterHello(core, peer, endpoint)
@@ -144,7 +144,7 @@ export function sweep(core: Core): void {
     peers.size === 0 && pendingConnections.idle ? NEVER : now + sweepIntervalMs(options)
 }
 
-/** Beacons say that a peer runs, but only its answers say that our connection works (harmony.md 4.12 and 5.16). */
+/** Checks whether our connection to a peer has stalled. Beacons only show that the peer is running (harmony.md 4.12 and 5.16). */
 function watchLink(core: Core, peer: PeerRecord): 'stalled' | undefined {
   const { now, options } = core
   const { liveness, mailbox } = peer
@@ -218,7 +218,7 @@ function watchAbsent(core: Core, peer: PeerRecord): void {
     markUnreachable(core, peer, reason)
   }
   if (peer.contact === 'greeted') checkGreeted(core, peer)
-  // A dial that is not late may still succeed, and the other side may then see us enter.
+  // Keep the peer while a dial is within its timeout, because the dial may still succeed, and the peer may then see us enter.
   const isDialled =
     peer.link.state === 'dialling' && core.now - peer.backoff.dialledAt < DIAL_TIMEOUT_MS
   if (ageMs >= expiredTimeoutMs && !isDialled) forget(core, peer, peer.unreachable ?? '')
@@ -244,7 +244,7 @@ export function handleNoAnswer(core: Core, peer: PeerRecord): void {
   } else {
     const reason = peer.whole ? 'it did not answer in time' : 'its connection did not come back'
     const isElsewhere = cause === 'link' && peer.whole
-    // A resumable peer that sends another HELLO still knows us if it answers over a connection that is only ours.
+    // Keep our connection if a resumable peer sent a new HELLO but answered over that unshared connection, because it still knows us.
     const isOurs = peer.link.state === 'own' && peer.outbound !== peer.inbound
     const isAnswered = isOurs && core.confirmations.requestTo(peer) === undefined
     const keepsOutbound = peer.resumable && newcomer !== undefined && isAnswered

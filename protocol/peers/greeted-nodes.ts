@@ -4,7 +4,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import type { PeerRecord } from './peer-record.ts'
 
-/** A node keeps such a HELLO for about a minute, so only the latest nodes matter. */
+/** Only the most recent nodes are remembered, because a node keeps our HELLO for only about a minute. */
 const UUIDS_MAX = 256
 
 /** The forgotten nodes that may have a HELLO of this node. */

@@ -1,4 +1,4 @@
-// Remembers the groups of this node and of its peers, and their leaders. Harmony asks it and sends the events.
+// Stores the groups of this node and of its peers, and the groups' leaders. The class Harmony emits the events for changes.
 // Spec: harmony.md 4.3, 4.9 and 7.2; elections.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -94,7 +94,7 @@ export class Groups {
     return true
   }
 
-  /** The peer in the most groups, if all peers together are in too many. `newest` wins a tie. */
+  /** The peer in the most groups, if the total of all memberships exceeds `peerGroupsTotalMax`. `newest` wins a tie. */
   inMostGroups(newest: PeerRecord, peers: Iterable<PeerRecord>): PeerRecord | undefined {
     if (this.#membershipCount <= this.#limits.peerGroupsTotalMax) return undefined
     let inMostGroups = newest

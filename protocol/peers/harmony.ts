@@ -56,7 +56,7 @@ import { pingSuspects } from './quiet-peer-rules.ts'
 import { Core } from './shared-state.ts'
 import type { Jam } from './stalled-sessions.ts'
 
-/** A running wait until this node has met all nodes. Always close it. */
+/** A Sync in progress, which waits until this node has met all nodes. Always call close(). */
 export interface RunningSync {
   /** Sends what is due. Call it several times a second, and whenever a peer has entered or answered. */
   step(contacts: SyncContacts, now: number): SyncState
@@ -127,7 +127,7 @@ export class Harmony {
     for (const peer of this.#core.peers.values()) if (isForeign(peer)) askRead(this.#core, peer)
   }
 
-  /** Whether an answer to askForeign() has not arrived, or messages wait for the next connection of a Lyre node. */
+  /** Whether stop() has to wait: an answer to askForeign() is outstanding, or messages are queued for a disconnected Lyre node. */
   get awaited(): boolean {
     for (const peer of this.#core.peers.values()) {
       if (isForeign(peer) ? peer.mailbox.asked : isInterrupted(peer)) return true
@@ -213,7 +213,7 @@ export class Harmony {
     this.#finish()
   }
 
-  /** Where a present peer is known to be: at its endpoint, or at the address of its connection if that is all we have. */
+  /** A present peer's endpoint or, if we share its connection and that comes from another host, the remote address of that connection. */
   placeOf(uuid: Uuid): string | undefined {
     const peer = this.#core.peers.get(uuid)
     if (!peer?.present) return undefined
@@ -384,7 +384,7 @@ export class Harmony {
     return core
   }
 
-  /** Carries out the decisions of an input in order: ends sessions, accepts the connections that waited for that, and lets peers enter. */
+  /** Applies an input's deferred decisions in order: ends sessions, accepts the connections that waited for that, and lets peers enter. */
   #finish(): void {
     const core = this.#core
     while (core.endings.size + core.entering.size > 0) {
@@ -436,7 +436,7 @@ export class Harmony {
     return count
   }
 
-  /** Begins to wait until this node has met all nodes, and has their answers (members.md). */
+  /** Starts a Sync, which waits until this node has met all nodes and they have answered its messages (members.md). */
   sync(options: SyncOptions, now: number): RunningSync {
     const core = this.#begin(now)
     const sync = new Sync(core, options, now)
@@ -578,8 +578,8 @@ export class Harmony {
   }
 
   /**
-   * Whether a sender should wait, because the queue of a peer is too full: of this peer, of any in the group, or of any at all.
-   * In the latter two cases, evasive and silent peers do not count, because one of them would hold up all others.
+   * Whether a sender should wait because a queue is too full. Checks the peer `uuid`, or else the members of `group`, or else all peers.
+   * The last two checks skip evasive and silent peers, because one such peer would block sending to all others.
    */
   congested(uuid: Uuid | undefined, group: string | undefined): boolean {
     const { peers } = this.#core
@@ -622,7 +622,7 @@ export class Harmony {
     return (connections.peerAt(connection) ?? pendingConnections.at(connection))?.uuid
   }
 
-  /** The sequence up to which the peer at a connection has read our messages, and the connection over which they were sent. */
+  /** For the peer at a connection: our outbound connection to it, and the sequence of our last message that it is known to have read. */
   readTo(
     connection: ConnectionId,
   ): { readonly connection: ConnectionId; readonly sequence: number } | undefined {
@@ -635,7 +635,7 @@ export class Harmony {
   contactWith(uuid: Uuid): KnownContact | undefined {
     const { peers, pendingConnections, jams, now } = this.#core
     const peer = peers.get(uuid)
-    // A peer that never connected to this node knows the token of our own connection.
+    // A peer that never dialled us has no token of its own, so use the token of the connection that we dialled.
     const token = peer?.resumption.token ?? (peer?.heard ? peer.mailbox.kept?.token : undefined)
     if (peer !== undefined && token !== undefined) {
       const jam = jams.claimFor(peer, now)

@@ -7,12 +7,12 @@ import { measure } from './outgoing-messages.ts'
 import type { PeerRecord } from './peer-record.ts'
 import type { Core } from './shared-state.ts'
 
-/** Pings one idle peer with `detectsDeadLinks` per call, round-robin. If this node seems firewalled, pings all such remote peers. */
+/** Pings idle peers that have `detectsDeadLinks`: one per call, round-robin, or all remote ones at once if this node seems firewalled. */
 export function pingIdlePeers(core: Core): void {
   const { now, options } = core
   // A single peer may use our connection just because of a slow start or an outage. If all of them do, we are behind a firewall.
   const isFirewalled = !isDialledFromOutside(core)
-  // A peer that sends over our connection may be unable to replace it if it dies, so that peer gets a head start of one round.
+  // A peer that sends over our connection is pinged one round earlier, because it may be unable to replace that connection if it dies.
   const roundMs = core.presentCount * sweepIntervalMs(options)
   let next: PeerRecord | undefined
   let longestMs = 0

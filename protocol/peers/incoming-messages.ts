@@ -10,7 +10,7 @@ import type { PeerRecord } from './peer-record.ts'
 import { renew } from './quiet-peer-rules.ts'
 import type { Core } from './shared-state.ts'
 
-/** How late a confirmation may be, when a PING of the peer arrives, before our connection counts as dead. */
+/** If a peer pings us while its confirmation is overdue by this much, our connection to it counts as dead. */
 const UNHEARD_MS = 1_000
 
 /** Handles all messages except HELLO and answers to probes. */
@@ -55,8 +55,8 @@ export function handleCommand(core: Core, peer: PeerRecord, message: ZreMessage)
 }
 
 /**
- * Whether our connection to a peer is dead. A resumable peer sends a PING of ZRE only if it has received nothing from this node for
- * seconds. If it also has not confirmed what was written before, nothing arrives there (harmony.md 5.7).
+ * Whether our connection to a peer that has just pinged us is dead. A resumable peer sends a ZRE PING only after hearing nothing from us
+ * for seconds. If its confirmation is overdue too, our data does not reach it (harmony.md 5.7).
  */
 function isUnheard({ confirmations, now }: Core, peer: PeerRecord): boolean {
   const request = confirmations.requestTo(peer)

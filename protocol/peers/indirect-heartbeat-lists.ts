@@ -71,7 +71,7 @@ export class Rolls {
     return { ids: copy.ids, before }
   }
 
-  /** Whether a peer is on a roll that was asked for since an instant. */
+  /** Whether a peer is on a watcher's roll that we requested after `sinceAt`. */
   lists({ uuid }: PeerRecord, sinceAt: number): boolean {
     for (const { ids, validAt } of this.#copies.values()) {
       if (validAt > sinceAt && ids.has(idOf(uuid))) return true
@@ -79,7 +79,7 @@ export class Rolls {
     return false
   }
 
-  /** Forgets the rolls of the peers that were last asked before an instant. */
+  /** Forgets the rolls of the watchers that were last polled before `beforeAt`. */
   sweep(beforeAt: number): void {
     for (const [peer, { askedAt }] of this.#copies) {
       if (askedAt < beforeAt) this.#copies.delete(peer)

@@ -17,9 +17,9 @@ export type Silence = 'none' | 'quiet' | 'evasive' | 'silent' | 'expired'
 const SWEEP_INTERVAL_MS = 1_000
 /** The fraction of the evasive timeout after which a peer is pinged. */
 const QUIET_SHARE = 0.6
-/** The part of the evasive timeout for which a connection may make no progress. */
+/** The fraction of the evasive timeout after which a connection without progress counts as stalled. */
 const STALL_SHARE = 0.8
-/** Within the minimum, the OS sends three SYNs. After the maximum, it retransmits only rarely. */
+/** Bounds of the handshake timeout. The minimum lets the OS send three SYNs; beyond the maximum, it retransmits only rarely. */
 const [HANDSHAKE_MS_MIN, HANDSHAKE_MS_MAX] = [5_000, 15_000]
 
 /** How often to check all peers: often enough to ask each one before it becomes evasive. */
@@ -102,7 +102,7 @@ export class Liveness {
     return this.#wholeAt
   }
 
-  /** When the peer last answered a PING of ZMTP. */
+  /** When the peer last answered a ZMTP PING. */
   get answeredAt(): number {
     return this.#answeredAt
   }
@@ -139,7 +139,7 @@ export class Liveness {
     this.#partAt = NEVER
   }
 
-  /** The peer has answered a PING of ZMTP. */
+  /** The peer has answered a ZMTP PING. */
   handleAnswer(roundTripMs: number, now: number): void {
     this.#roundTripMs = roundTripMs
     this.#answeredAt = now
@@ -226,7 +226,7 @@ export class Liveness {
     return true
   }
 
-  /** The contact is over. */
+  /** The session is over. */
   reset(): void {
     this.#state = 'entered'
     this.#doublings = 0

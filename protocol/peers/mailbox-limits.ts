@@ -23,7 +23,7 @@ export interface OutboxLimits extends MailboxLimits {
 
 /** Approximate memory of a frame without its bytes. */
 const FRAME_COST_BYTES = 256
-/** Larger than any message. It is added to peers with several waiting messages, so that they rank above peers with one. */
+/** Larger than any message. Added to the byte count of peers with several waiting messages, so that they rank above peers with one. */
 const ANY_BYTES = 2 ** 48
 /** Groups with an overflow policy may use only half of the capacity, so that other messages always fit. */
 const POLICY_SHARE = 0.5
@@ -83,7 +83,7 @@ export class Outbox {
     return this.#counts.waitingBytes + bytes <= this.#limits.queueTotalBytesMax
   }
 
-  /** The peer with the most waiting bytes. Undefined if only one message waits, and only for one peer. */
+  /** The peer with the most waiting bytes. Undefined if all that waits is a single message for a single peer. */
   #fullest(peers: ReadonlyMap<unknown, PeerRecord>): PeerRecord | undefined {
     let fullest: PeerRecord | undefined
     let mostBytes = 0
@@ -99,7 +99,7 @@ export class Outbox {
   }
 }
 
-/** Approximate memory of a content. The first frame adds only its bytes, because MESSAGE_BYTES in mailbox.ts covers the rest. */
+/** Approximate memory of a message's frames. The overhead of the first frame is left out, because MESSAGE_BYTES in mailbox.ts covers it. */
 export function sizeOf(content: Frames): number {
   if (content.length === 1) return (content[0] as Uint8Array).length
   let bytes = Math.max(0, content.length - 1) * FRAME_COST_BYTES

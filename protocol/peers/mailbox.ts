@@ -62,12 +62,12 @@ export interface Wire {
 
 /**
  * Messages that were written to a peer and may have to be written again over another connection. The transport fills this object. The
- * mailbox only holds it, because it belongs to the contact, not to a connection.
+ * mailbox only holds it, because it belongs to the session, not to a connection.
  */
 export interface KeptMessages {
   /** Proves to the peer that another connection comes from this node. */
   readonly token: ContactToken
-  /** How many messages of this contact the peer is known to have. */
+  /** How many messages of this session the peer is known to have. */
   readonly confirmed: number
 }
 
@@ -85,20 +85,20 @@ interface WrittenPing {
 
 /** Sent messages are removed from the array in batches, because each removal moves all other elements. */
 const GAPS_MAX = 1_024
-/** After this many new bytes, push() asks for another write within the same event loop turn. They fill about one chunk. */
+/** After this many new bytes (about one chunk of the frame writer), push() asks for another write in the same event loop turn. */
 const NEW_BYTES_MAX = 60_000
-/** A message is encoded at once while the wire holds less than this, and less than a sixteenth of `queueBytesMax`. */
+/** Messages skip the queue and are encoded at once while the wire buffers less than this, and less than 1/16 of `queueBytesMax`. */
 const WIRE_BYTES_MAX = 1_048_576
 const WIRE_SHARE = 16
-/** Large contents are not copied, so only one in 32 of their bytes counts toward the next write. */
+/** Only 1/32 of a large message's bytes count toward NEW_BYTES_MAX, because large contents are not copied. */
 const LARGE_SHARE = 32
-/** How many answers may wait: PING-OK, ELECT and LEADER. */
+/** How many of our replies (PING-OK, ELECT and LEADER) may be queued for one peer. */
 const ANSWERS_MAX = 64
-/** A message about members can be large, so it counts as this many answers. */
+/** A member list can be large, so it counts as this many answers toward ANSWERS_MAX. */
 const LIST_ANSWERS = 4
 /** Approximate memory of a message without its content. */
 const MESSAGE_BYTES = 32
-/** A mailbox is congested at a quarter of its limits, or at these limits if they are smaller. */
+/** A mailbox is congested at a quarter of its limits, or at CONGESTED_BYTES_MAX or CONGESTED_MESSAGES_MAX if those are smaller. */
 const CONGESTED_SHARE = 4
 const CONGESTED_BYTES_MAX = 1_048_576
 const CONGESTED_MESSAGES_MAX = 4_096
@@ -133,9 +133,9 @@ export class Mailbox {
   #sequence = 0
   /** How many messages wait. */
   #waitingCount = 0
-  /** How many of them came from the application. */
+  /** How many waiting messages came from the application. */
   #contents = 0
-  /** The bytes of their content. */
+  /** The content bytes of all waiting messages. */
   #bytes = 0
   /** The size of the largest message since the mailbox was last empty. */
   #largestBytes = 0
@@ -144,15 +144,15 @@ export class Mailbox {
   #newBytes = NEW_BYTES_MAX
   /** How many messages were written. */
   #writtenMessages = 0
-  /** How many of them came from the application. */
+  /** How many written messages came from the application. */
   #writtenContents = 0
   /** The position up to which messages are known to be confirmed or lost. */
   #known = START
-  /** How many PINGs of ZRE wait. */
+  /** How many ZRE PINGs wait. */
   #waitingPingCount = 0
   /** How many PINGs were written in this epoch. */
   #pingCount = 0
-  /** How many of them were answered. */
+  /** How many PINGs of this epoch were answered. */
   #answerCount = 0
   /** The oldest tracked PING. Its answer confirms the messages before it. */
   #pinged: WrittenPing | undefined
@@ -162,14 +162,14 @@ export class Mailbox {
   #isUnasked = false
   /** After this many answers, the peer has read all content that was queued before ask(). */
   #askedPingCount = 0
-  /** How many answers of this node wait. */
+  /** How many of our replies are queued; limited by ANSWERS_MAX. */
   #waitingAnswerCount = 0
-  /** Takes messages at once while no other message waits. */
+  /** If set, new messages skip the queue and go straight to this wire while no other message waits. */
   #wire: Wire | undefined
   #wireBytesMax = 0
   /** How many elements of #messages are undefined. */
   #gaps = 0
-  /** The messages of this epoch that may have to be written again. Undefined if the peer cannot continue its contact. */
+  /** The messages of this epoch that may have to be written again. Undefined if the peer cannot continue its session. */
   kept: KeptMessages | undefined = undefined
   /** How many messages were written before this epoch. */
   #epochStart = 0
@@ -216,17 +216,17 @@ export class Mailbox {
     return this.#waitingAnswerCount < ANSWERS_MAX / 2
   }
 
-  /** Whether an answer to the PING of ask() is missing. */
+  /** Whether the PING that ask() queued is still unanswered. */
   get asked(): boolean {
     return this.#answerCount < this.#askedPingCount
   }
 
-  /** How many PINGs of ZRE were queued in this epoch. */
+  /** How many ZRE PINGs were queued in this epoch. */
   get pingCount(): number {
     return this.#pingCount + this.#waitingPingCount
   }
 
-  /** How many of them were answered. */
+  /** How many ZRE PINGs of this epoch were answered. */
   get answerCount(): number {
     return this.#answerCount
   }
@@ -277,7 +277,7 @@ export class Mailbox {
     this.#open = true
   }
 
-  /** From now on this wire takes messages at once, as long as none wait. */
+  /** From now on, messages skip the queue and go straight to this wire, as long as no other message waits. */
   attach(wire: Wire): void {
     this.#wire = wire
     this.#wireBytesMax = Math.min(WIRE_BYTES_MAX, this.#limits.queueBytesMax / WIRE_SHARE)
@@ -381,7 +381,7 @@ export class Mailbox {
     return this.#writtenMessages - this.#epochStart
   }
 
-  /** How many of them the peer is known to have. */
+  /** How many messages of this epoch the peer is known to have received. */
   get confirmedCount(): number {
     return this.#known.messages - this.#epochStart
   }
@@ -391,7 +391,7 @@ export class Mailbox {
     return this.#messages.filter((message) => message !== undefined && isPlain(message)).length
   }
 
-  /** The peer has the first `count` messages of this epoch. After them, `contents` messages of the application were written. */
+  /** Confirms the first `count` messages of this epoch. @param contents how many application messages were written after them. */
   confirmCount(count: number, contents: number): void {
     const messages = this.#epochStart + count
     this.confirm({ messages, contents: this.#writtenContents - contents })
@@ -406,7 +406,7 @@ export class Mailbox {
     this.#known = mark
   }
 
-  /** The peer answered the oldest open PING of ZRE, so it has read everything before that PING. */
+  /** The peer answered the oldest open ZRE PING, so it has read everything before that PING. */
   confirmPing(): void {
     this.#answerCount++
     if (this.#pinged === undefined || this.#answerCount < this.#pinged.number) return
@@ -415,7 +415,7 @@ export class Mailbox {
   }
 
   /**
-   * Ends the contact. Unconfirmed messages count as lost, and the application's waiting messages stay until the next open().
+   * Ends the session. Unconfirmed messages count as lost, and the application's waiting messages stay until the next open().
    * @returns how many of the application's messages were lost.
    */
   forsake(): number {
@@ -531,7 +531,7 @@ function answersIn(command: ZreCommand): number {
   return type === 'ping-ok' || type === 'elect' || type === 'leader' ? 1 : 0
 }
 
-/** Whether a message is one of the application, and so counts in MessageCounts. */
+/** Whether a message came from the application, and so counts in MessageCounts. */
 export function isContent(command: ZreCommand | ZreMessage): boolean {
   if (command.type === 'whisper') return !isOfLog(command.content[0])
   return command.type === 'shout' && command.group !== MEMBERS_GROUP

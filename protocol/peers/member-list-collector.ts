@@ -33,17 +33,17 @@ const ASKED_MAX = 8
 const ASKED_PER_MACHINE_MAX = 3
 /** While a listed node is missing, the witnesses are asked again, because it may have left. */
 const ASK_AGAIN_MS = 1_000
-/** How many nodes the lists of one wait can make this node dial. Most nodes are heard, or dial this node first. */
+/** The most nodes that one Sync dials because of member lists. Most nodes are discovered anyway, or dial this node first. */
 const DIALS_MAX = 128
 
-/** The witnesses of one wait. */
+/** The witnesses of one Sync: the peers that it asks for their member lists. */
 export class Witnesses {
   readonly #core: Core
   readonly #group: string
   readonly #asked = new Map<PeerRecord, Witness>()
   /** The union of the lists, without the nodes of other networks. */
   #listed = new Map<Uuid, ListedMember>()
-  /** Whether a list has a node that gossip may or may not report to us later. */
+  /** Whether a list names a node that our own gossip may never report. The lists then cannot count as complete. */
   #hasUnexplained = false
   readonly #dialled = new Set<Uuid>()
   /** Nodes that said goodbye during this wait. A list may be older than that. */
@@ -58,7 +58,7 @@ export class Witnesses {
     return this.#listed
   }
 
-  /** Whether the lists are complete: they have all nodes that the discovery of this node could find. */
+  /** Whether the peers' lists include every node that our own discovery could find. */
   get vouch(): boolean {
     const { search, presentCount, ownEndpoints } = this.#core
     const searched = [...this.#asked].flatMap(([peer, { list }]) =>
@@ -77,7 +77,7 @@ export class Witnesses {
     return presentCount > 0 && areSettled && !this.#hasUnexplained && search.ways.every(isCovered)
   }
 
-  /** Whether this peer was asked, so that its barrier matters. */
+  /** Whether this peer was asked for its list. If so, the Sync waits for its barrier. */
   has(peer: PeerRecord): boolean {
     return this.#asked.has(peer)
   }
@@ -157,7 +157,7 @@ export class Witnesses {
     }
   }
 
-  /** Whether this node could find a listed node by itself. It dials those on its own networks. */
+  /** Whether our own discovery could find a listed node. Also dials the node if it is on one of our networks. */
   #expects(member: Member, witness: PeerRecord, { ways }: MemberList): boolean {
     const { peers, search } = this.#core
     if (!isLocated(member.standing) || peers.has(member.uuid)) return true
@@ -173,8 +173,8 @@ export class Witnesses {
   }
 
   /**
-   * Whether a member belongs to the network that this node has joined by a seed. The other peers of a seed may only be its clients, and the
-   * other peers of a gateway are another network.
+   * Whether a listed node is part of the network that we joined through a seed. Not every peer of a seed is: it may be only a client of the
+   * seed, or be in another network behind a gateway.
    */
   #isBeyondSeed({ standing, endpoint, isAnnounced }: Member, witness: PeerRecord): boolean {
     if (standing === 'entering') return false

@@ -24,7 +24,7 @@ import type { Core } from './shared-state.ts'
 const HEADER_BYTES_MAX = 64
 /** Marks a node that joins every group only to display its messages. */
 const OBSERVER_HEADER = 'lyre-observer'
-/** The sources by which a node announces itself to all. */
+/** The discovery sources that mean that a node announces itself publicly. */
 const ANNOUNCING: readonly Source[] = ['beacon', 'gossip', 'mdns']
 
 /** Asks a Lyre node for its list. Earlier versions do not answer. */
@@ -113,7 +113,7 @@ function listFor(core: Core, asker: PeerRecord, group: string): MemberList {
 function memberOf(peer: PeerRecord, group: string): Member {
   const { uuid, name, source, liveness, sinceAt } = peer
   const isAnnounced = liveness.beaconAt > sinceAt || ANNOUNCING.includes(source)
-  // The program of this node has named it, so it may belong to another network.
+  // Treat a peer that only our own program named (as a seed, or manually) as private, because it may belong to another network.
   const isPrivate = !isAnnounced && (source === 'seed' || source === 'manual')
   const standing = isPrivate && peer.present ? 'outside' : standingOf(peer, group)
   return { uuid, standing, endpoint: publicEndpoint(peer.endpoint), name, isAnnounced }

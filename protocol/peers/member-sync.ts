@@ -23,13 +23,13 @@ export interface Synced {
 
 /** Which nodes a Sync waits for. */
 export interface SyncOptions {
-  /** Only the members of this group matter. Empty: all nodes do. */
+  /** Wait only for members of this group. Empty: wait for all nodes. */
   readonly group: string
-  /** Only the nodes with this name or uuid matter. Default: any name. */
+  /** Wait only for nodes with this name or uuid. Default: any name. */
   readonly name?: string | undefined
   /**
    * How long to listen for nodes if no peer has a complete member list. `now`: from the beginning of this wait, because a broken network
-   * may just have healed. `start`: from the start of the node. `never`: only nodes that are known or listed matter.
+   * may just have healed. `start`: from the start of the node. `never`: wait only for nodes that are already known or listed.
    */
   readonly listens: 'now' | 'start' | 'never'
 }
@@ -37,7 +37,7 @@ export interface SyncOptions {
 /** Whether the hubs and seeds that the program has named have answered. `failed`: none of them can be reached. */
 export type SyncContacts = 'answered' | 'pending' | 'failed'
 
-/** The state of a wait. */
+/** The state of a Sync. */
 export interface SyncState extends Synced {
   /** Whether a longer wait would not change the result. */
   readonly isFinal: boolean
@@ -46,7 +46,7 @@ export interface SyncState extends Synced {
 /** A longer gap between two steps means that the process was suspended or blocked, and received nothing meanwhile. */
 const STANDSTILL_MS = 1_000
 
-/** One wait. Its owner calls step() several times a second, and whenever a peer has answered. */
+/** Waits until this node has met all nodes. Its owner calls step() several times a second, and whenever a peer has answered. */
 export class Sync {
   readonly #core: Core
   readonly #options: SyncOptions
@@ -133,14 +133,14 @@ export class Sync {
     }
   }
 
-  /** Matches loosely, because an unknown name is replaced by the endpoint, and member lists truncate names. */
+  /** Whether a node may have the wanted name. Loose, because the endpoint stands in for an unknown name, and lists truncate names. */
   #mayHaveName({ uuid, name, endpoint }: Pick<Peer, 'uuid' | 'name' | 'endpoint'>): boolean {
     const wanted = this.#options.name ?? name
     if (uuid === wanted) return true
     return name === wanted || name === endpoint || name === cut(wanted, NAME_BYTES_MAX)
   }
 
-  /** A witness outside the group is never missing, but its list may name a member. */
+  /** Whether a witness has yet to answer. Even a witness outside the group is awaited, because its list may name a member. */
   #awaitsWitness(): boolean {
     return [...this.#core.peers.values()].some(
       (peer) =>
@@ -170,7 +170,7 @@ export class Sync {
     return missing
   }
 
-  /** Whether to wait for a node that has entered neither here nor, as a member, at any witness (members.md 5.2). */
+  /** Whether to wait for a node that is not our peer yet, and that no witness lists as a member (members.md 5.2). */
   #isThere(peer: PeerRecord, member: Member | undefined, isVouched: boolean): boolean {
     const { refusals, options, now } = this.#core
     if (peer.isSeed || member?.standing === 'outside') return false
@@ -184,7 +184,7 @@ export class Sync {
     return isUntried || isRequired || now - peer.liveness.beaconAt < options.evasiveTimeoutMs / 2
   }
 
-  /** Whether a missing node may still answer. It also notes the progress of that node. */
+  /** Whether a missing node may still answer. Also records that node's progress. */
   #awaits({ uuid, state }: Peer, now: number): boolean {
     const peer = this.#core.peers.get(uuid)
     const member = this.#witnesses.listed.get(uuid)

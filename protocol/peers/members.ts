@@ -20,14 +20,14 @@ export interface Member {
   readonly endpoint: string
   /** Empty if `endpoint` is empty, or if the witness has no HELLO of the node. */
   readonly name: string
-  /** Whether the witness has heard the node announce itself. Other nodes may want to be found only by those that they dial. */
+  /** Whether the witness has heard the node announce itself. A node that does not may want to be known only to the nodes it dials. */
   readonly isAnnounced: boolean
 }
 
 /** Asks a peer for its list. */
 export interface MemberQuestion {
   readonly type: 'question'
-  /** Only the members of this group matter. Empty: all nodes do. */
+  /** The group whose members are asked for. Empty: all nodes. */
   readonly group: string
   /** The largest list that the node can receive. */
   readonly bytesMax: number
@@ -60,7 +60,7 @@ const IS_ANNOUNCED = 0x80
 /** Names in a list are truncated to this length. */
 export const NAME_BYTES_MAX = 64
 
-/** Whether a list has the endpoint and the name of such a node, because the asker has to meet it. */
+/** Whether a list includes the endpoint and name of a node with this standing. It does for the nodes that the asker has to meet. */
 export function isLocated(standing: Standing): boolean {
   return standing !== 'outside' && standing !== 'unreachable'
 }

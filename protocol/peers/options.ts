@@ -47,8 +47,8 @@ export interface HarmonyOptions {
   /** For each group, which shouts to leave out when the queue of a member is half full. */
   readonly overflow: ReadonlyMap<string, OverflowPolicy>
   /**
-   * For a node with a device key: who a peer is, by what it has proved and the name in its HELLO. Call reconsider() when the answers
-   * change. @returns undefined if the peer is refused.
+   * For a node with a device key: identifies a peer from the key that it has proved and the name in its HELLO. Call reconsider() when the
+   * results change. @returns undefined if the peer is refused.
    */
   readonly identify?: ((claim: Claim | undefined, name: string) => Identity | undefined) | undefined
 }

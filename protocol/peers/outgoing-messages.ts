@@ -73,19 +73,19 @@ export function write(core: Core, { outbound: connection }: PeerRecord): void {
   if (connection !== undefined) core.effects.push({ type: 'write', connection })
 }
 
-/** Sends a PING of ZRE. @returns false if there is no connection to the peer. */
+/** Sends a ZRE PING. @returns false if there is no connection to the peer. */
 export function ping(core: Core, peer: PeerRecord): boolean {
   return peer.isUp && post(core, peer, { type: 'ping', bytes: 0, holders: 0 }) > 0
 }
 
-/** Asks a peer by a PING of ZMTP what it has read, if it can answer one. */
+/** Asks a peer by a ZMTP PING what it has read, if it can answer one. */
 export function measure(core: Core, peer: PeerRecord): void {
   const { outbound: connection, answers } = peer
   if (connection === undefined || !answers) return
   if (core.confirmations.request(peer, core.now)) core.effects.push({ type: 'measure', connection })
 }
 
-/** Asks a peer by a PING of ZRE what it has read, unless a PING already follows our last content. */
+/** Asks a peer by a ZRE PING what it has read, unless a PING already follows our last content. */
 export function askRead(core: Core, peer: PeerRecord): void {
   if (peer.mailbox.ask()) write(core, peer)
 }

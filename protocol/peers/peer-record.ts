@@ -87,16 +87,16 @@ export class PeerRecord {
   link: Link
   /** The connection over which the peer sends. It may be that of the link. */
   inbound: ConnectionId | undefined = undefined
-  /** Whether its inbox sends the uuid of the peer in its handshake. Inboxes of Lyre do. */
+  /** Whether the peer's inbox identifies itself by its uuid in the handshake, as Lyre's inboxes do. */
   named = false
 
-  /** Which greetings are valid. */
+  /** The session state: which of the two HELLOs are valid. */
   contact: ContactState = 'strange'
   /** How many HELLO messages this node has sent to it. */
   epoch = 0
   /** When our last HELLO was sent. */
   greetedAt = -NEVER
-  /** When this node began to wait for it to enter. While it is present: when it entered. */
+  /** When this node began to wait for the peer to enter. While the peer is present: when it entered. */
   sinceAt: number
   /** When discovery last reported it. */
   reportedAt: number
@@ -107,7 +107,7 @@ export class PeerRecord {
   /** Why it cannot be reached, if a reason is known. */
   unreachable: string | undefined = undefined
 
-  /** The device key that it has proved. Its uuid belongs to that key, so all its connections prove the same. */
+  /** The device key that the peer has proved. Its uuid is bound to that key, so all its connections prove the same key. */
   claim: Claim | undefined = undefined
   device: Device | undefined = undefined
   /** The name in its HELLO. */
@@ -120,7 +120,7 @@ export class PeerRecord {
   wantSequence = 0
   /** Undefined while the peer is in no group, which saves memory in a large mesh. */
   #groups: Set<string> | undefined = undefined
-  /** Whether it sent ELECT, LEADER or GOODBYE (ids 8 to 10). Nodes whose sequence wraps modulo 65,535 never do. */
+  /** Whether the peer has sent ELECT, LEADER or GOODBYE (ids 8 to 10). If so, it is not one of the nodes that count modulo 65,535. */
   #isExtended = false
   #view: Peer | undefined = undefined
 
@@ -165,7 +165,7 @@ export class PeerRecord {
     return this.outbound !== undefined
   }
 
-  /** Whether a PING of ZMTP can be sent now, and will be answered. */
+  /** Whether a ZMTP PING can be sent now, and will be answered. */
   get answers(): boolean {
     const { link } = this
     return link.state === 'shared' || (link.state === 'own' && link.answers)
@@ -240,7 +240,7 @@ export class PeerRecord {
     if (this.resumable) this.sinceAt = now
   }
 
-  /** The HELLO that we sent for another peer went to this one (harmony.md 2.15). */
+  /** Takes over the mailbox of `other`, because the HELLO that we sent to `other` reached this peer instead (harmony.md 2.15). */
   inheritGreeting(other: PeerRecord): void {
     const { mailbox } = other
     other.mailbox = this.mailbox
@@ -268,7 +268,7 @@ export class PeerRecord {
     this.addressBook.handleHere(now)
   }
 
-  /** Forgets the data of its HELLO and of its contact. @param sinceAt from when on its next HELLO is expected. */
+  /** Forgets the peer's HELLO and session data. @param sinceAt when the wait for its next HELLO begins. */
   reset(sinceAt = this.sinceAt): void {
     this.sinceAt = sinceAt
     this.status = 0

@@ -15,7 +15,7 @@ import type { ConnectionId } from './link-state.ts'
 export interface InboundIdentity {
   readonly uuid: Uuid
   readonly address: string
-  /** Proves later that another connection comes from the same node. Only nodes that can continue a contact have one. */
+  /** Proves later that another connection comes from the same node. Only nodes that can continue a session have one. */
   readonly token: ContactToken | undefined
   readonly reportsProgress: boolean
   readonly keepsRoll: boolean
@@ -36,7 +36,7 @@ export interface PendingConnection extends InboundIdentity {
 /** The session token of a connection whose HELLO has not arrived. The node's next connection can resume that session. */
 interface PendingSession {
   readonly token: ContactToken
-  /** Infinity while the connection exists. */
+  /** When the token expires. Infinity while the connection is open. */
   readonly until: number
 }
 
@@ -118,7 +118,7 @@ export class PendingConnections {
     return this.#pendingSessions.get(uuid)?.token
   }
 
-  /** The connection with this token. If another connection resumes its session, the node has abandoned this one. */
+  /** The pending connection with this token. Used to find the connection that a node has abandoned when it resumes over a new one. */
   withToken(token: ContactToken | undefined): PendingConnection | undefined {
     if (token === undefined) return undefined
     for (const pending of this.#byConnection.values()) if (pending.token === token) return pending

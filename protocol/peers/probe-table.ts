@@ -15,9 +15,9 @@ export interface Probe {
   readonly cause: ExitCause
   /** The deadline for the answer; Infinity if the peer could not be probed. */
   until: number
-  /** Another connection that sent a HELLO with the uuid of the peer. It waits for the answer. */
+  /** Another connection that sent a HELLO with the peer's uuid. It is held until the probe ends. */
   newcomer: PendingConnection | undefined
-  /** Whether another peer claims to be this node after a restart. */
+  /** Whether another peer claims to be the probed peer after a restart. */
   readonly isReplaced: boolean
 }
 

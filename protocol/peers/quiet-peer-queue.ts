@@ -25,7 +25,7 @@ export class Suspects {
   /** The peers with an unanswered PING, each with the time at which it was sent. */
   readonly #pinged = new Map<PeerRecord, number>()
   readonly #renewals = new Map<PeerRecord, Renewal>()
-  /** How many may be pinged before the next check or the next answer. */
+  /** How many more peers may be pinged before the next sweep or the next answer. */
   #allowance = NEVER
   #isDeaf = false
   /** The peers that fell silent together with many others, and have not been heard since. */
@@ -39,7 +39,7 @@ export class Suspects {
     this.#pace = new Pace({ kind: 'usual', roundTripCount: 1, patienceMs: 50 }, surroundings)
   }
 
-  /** When a connection last brought an answer that was overdue. */
+  /** When an overdue PING answer last arrived. */
   get slowAnswerAt(): number {
     return this.#slowAnswerAt
   }
@@ -49,7 +49,7 @@ export class Suspects {
     return this.#isDeaf
   }
 
-  /** Whether it has heard no peer for so long that its peers are evasive. */
+  /** Whether this node has heard no peer for so long that its peers are evasive. */
   get isCutOff(): boolean {
     return this.#isCutOff
   }
@@ -97,7 +97,7 @@ export class Suspects {
     this.#waiting.push(peer)
   }
 
-  /** The next peer to ping now. Call handlePing() if it still needs that. */
+  /** The next peer that is due for a PING. Call handlePing() if the PING is really sent. */
   due(now: number): PeerRecord | undefined {
     return now < this.pollTimeout() ? undefined : this.#waiting.pop()
   }

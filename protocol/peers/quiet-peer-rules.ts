@@ -35,7 +35,7 @@ export function planPings(core: Core, quiet: readonly PeerRecord[]): void {
   const deafMs = isCrowd ? now - lastAt : 0
   const link =
     deafMs >= options.evasiveTimeoutMs ? 'cut' : deafMs >= quietMs(options) / 2 ? 'deaf' : 'works'
-  // A peer that has just become quiet may still answer before it is evasive.
+  // Sort the shortest silence last, so that it is pinged first: that peer may still answer before it becomes evasive.
   const queue = waiting.filter(isRemote).sort((one, other) => silenceMs(other) - silenceMs(one))
   suspects.handleSweep(queue, link, { now, holdMs })
 }
@@ -89,7 +89,7 @@ function hasGrace({ options, now, confirmations }: Core, peer: PeerRecord): bool
 /** Plans new connections to the peers that are alive but do not confirm what we write. */
 export function renewStalled(core: Core, stalled: readonly PeerRecord[]): void {
   const { now, options, suspects } = core
-  // Many connections are behind, and are catching up. New ones would wait in the same queue, and repeat their messages there.
+  // Do not renew while many connections are catching up: new ones would wait in the same network queue, and resend their messages.
   const isCatchingUp =
     stalled.length > FEW_PEERS &&
     now - suspects.slowAnswerAt < HOLD_STEPS * sweepIntervalMs(options)

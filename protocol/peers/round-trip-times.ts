@@ -7,7 +7,7 @@ import { NEVER } from '../base/time.ts'
 const MEMORY_MS = 5_000
 /** Round trips are capped at this, because a longer one includes an outage. */
 const LONGEST_MS_MAX = 4_000
-/** With longer round trips, a crowd needs seconds to connect. */
+/** Above this round-trip time the network counts as slow, because many nodes then need seconds to connect. */
 const SLOW_MS = 50
 
 /** The recent round trips of all dials and PINGs of a node. */
@@ -15,7 +15,7 @@ export class RoundTrips {
   #longestMs = 0
   #longestAt = -NEVER
 
-  /** 0 before the first answer. */
+  /** The longest recent round trip. 0 before the first answer. */
   get longestMs(): number {
     return this.#longestMs
   }

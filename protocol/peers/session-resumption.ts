@@ -9,11 +9,11 @@ import type { InboundIdentity } from './pending-connections.ts'
 
 /** What the handshake of a connection negotiated about the session. Only nodes that can resume a session have this. */
 export interface ContactOffer {
-  /** Whether this connection continues a contact. Otherwise a new one begins. */
+  /** Whether this connection continues a session. Otherwise a new one begins. */
   readonly continues: boolean
   /** How many of the peer's messages this node reported as received in the handshake. The peer resumes after them. */
   readonly told: number
-  /** How many messages of this node the peer had. */
+  /** How many of our messages the peer had received at the time of the handshake. */
   readonly read: number
   /** Whether the peer reports progress while it reads (zmtp.md 8.7). */
   readonly reportsProgress?: boolean
@@ -42,7 +42,7 @@ export class Resumption {
   /** The received count that the peer sent in the handshake of its connection, if that resumed the session. */
   #read: number | undefined = undefined
 
-  /** Whether the contact can continue over another connection. */
+  /** Whether the session can continue over another connection. */
   get isAgreed(): boolean {
     return this.#isAgreed
   }
@@ -67,7 +67,7 @@ export class Resumption {
     return this.#token
   }
 
-  /** How many messages of the peer have arrived in this contact. */
+  /** How many messages of the peer have arrived in this session. */
   get received(): number {
     return this.#received
   }
@@ -81,7 +81,7 @@ export class Resumption {
     this.#reportedCount = offer?.continues ? offer.told : undefined
   }
 
-  /** A connection of the peer begins a contact. */
+  /** A connection of the peer begins a session. */
   handleAccepted({ token, reportsProgress, keepsRoll, tellsStatus }: InboundIdentity): void {
     this.#reportsProgress = reportsProgress
     this.#keepsRoll = keepsRoll
@@ -98,9 +98,9 @@ export class Resumption {
   }
 
   /**
-   * The peer sends over our connection from now on. It resends the messages that arrived over its own connection after our handshake,
-   * including the HELLO if we had reported none.
-   * @returns whether its first message continues the contact. Otherwise that is a HELLO which begins one.
+   * Call this when the peer begins to send over our connection. It resends the messages that we received over its own connection after our
+   * handshake, including its HELLO if our handshake reported no messages.
+   * @returns whether its first message resumes the session. Otherwise that message is a HELLO that begins a new one.
    */
   handleShared({ isHello }: { readonly isHello: boolean }): boolean {
     // The token of the connection that brings the HELLO is used from now on.
@@ -110,7 +110,7 @@ export class Resumption {
     return true
   }
 
-  /** The HELLO of the peer is the first message of a contact. */
+  /** The HELLO of the peer is the first message of a session. */
   handleHello(): void {
     this.#received = 1
     this.#repeated = 0
@@ -145,7 +145,7 @@ export class Resumption {
     return isAboutLast && canHaveRead(mailbox, read)
   }
 
-  /** The contact is over. */
+  /** The session is over. */
   reset(): void {
     this.#token = undefined
     this.#received = 0

@@ -31,15 +31,15 @@ import { RoundTrips } from './round-trip-times.ts'
 import type { ContactEvent } from './session-states.ts'
 import { Jams } from './stalled-sessions.ts'
 
-/** Why a contact ends. */
+/** Why a session ends. */
 export interface Ending {
   readonly cause: ExitCause
   readonly reason: string
-  /** Whether our own connection stays open, and the HELLO on it valid. */
+  /** Whether our outbound connection stays open, so that the HELLO we sent on it stays valid. */
   readonly keepsOutbound?: boolean
   /** Whether to look for the peer where it was reported last. */
   readonly isElsewhere?: boolean
-  /** Whether the node now has another uuid, so that no messages wait for this one. */
+  /** Whether the node has restarted with another uuid. If so, the messages queued for the old uuid are dropped. */
   readonly isReplaced?: boolean
 }
 
@@ -72,9 +72,9 @@ export class Core {
   readonly syncs = new Set<SyncListener>()
   readonly effects = new Queue<Effect>()
   readonly counters = new Map<string, number>()
-  /** Contacts that end after the present input. */
+  /** Sessions that end after the current input. */
   readonly endings = new Map<PeerRecord, Ending>()
-  /** Peers that enter after the present input. */
+  /** Peers that enter after the current input. */
   readonly entering = new Set<PeerRecord>()
   /** When to check all peers next. */
   sweepAt = NEVER
@@ -102,7 +102,7 @@ export class Core {
     this.refusals = new Refusals(limits.peersMax)
   }
 
-  /** The time of the present input. */
+  /** The time of the current input. */
   get now(): number {
     return this.clock.now
   }

@@ -14,7 +14,7 @@ export interface Jam {
   readonly cause: JamCause
 }
 
-/** Connections that follow each other within this time are one attempt, as after an outage. */
+/** Connections within this time of each other count as one attempt. Several in quick succession are normal after an outage. */
 const ATTEMPTS_APART_MS = 7_000
 /** How long the last attempt may take before the session counts as stalled. */
 const GRACE_MS = 3_000
@@ -24,7 +24,7 @@ interface Blockage {
   readonly count: number
   readonly since: number
   cause: JamCause
-  /** Whether a second connection has begun with that message. */
+  /** Whether a second connection has begun by resending the blocked message. */
   isRepeated?: boolean
   /** When it starts to be reported as a jam. */
   jamAt: number
@@ -60,7 +60,7 @@ export class Jams {
     }
   }
 
-  /** Whether the last connection to a peer got no further than the one before. */
+  /** Whether the last connection to a peer began by resending the same message as the previous connection. */
   repeats(peer: PeerRecord): boolean {
     return this.#out.get(peer)?.isRepeated === true
   }
@@ -71,7 +71,7 @@ export class Jams {
     if (blockage !== undefined) blockage.cause = 'stalls'
   }
 
-  /** The contact with a peer is over. */
+  /** The session with a peer is over. */
   remove(peer: PeerRecord): void {
     this.#out.delete(peer)
     this.#in.delete(peer)

@@ -8,7 +8,7 @@ import type { Core } from './shared-state.ts'
 
 /** The answers that one Sync awaits from one peer. */
 interface Barrier {
-  /** When the peer entered. A new contact counts its PINGs from 0. */
+  /** When the peer entered. A new session counts its PINGs from 0. */
   readonly enteredAt: number
   /** The barrier is passed when the peer has answered this many PINGs. */
   pingCount: number
@@ -17,7 +17,7 @@ interface Barrier {
   roundCount: number
 }
 
-/** If this node reacts to a peer's replies, another round waits for the replies to that. Limited, because traffic may never stop. */
+/** If this node replies to a peer's replies, the barrier runs another round. Rounds are limited, because traffic may never stop. */
 const ROUNDS_MAX = 3
 
 /** The barriers of one Sync. */
@@ -31,7 +31,7 @@ export class Barriers {
     this.#core = core
   }
 
-  /** Whether a present peer has answered everything. A non-Lyre node always passes, because its HELLO has all that is needed. */
+  /** Whether a present peer has answered everything that we sent. A non-Lyre node always passes, because only its HELLO is needed. */
   hasPassed(peer: PeerRecord): boolean {
     return !peer.resumable || this.#passed.get(peer) === peer.sinceAt
   }

@@ -1,20 +1,20 @@
-// CPace, which turns a short code that two sides know into a strong key. A listener learns nothing about the code, and somebody who
-// talks to one of the sides can test one guess in each exchange.
+// CPace, which turns a short code that two sides know into a strong key. An eavesdropper learns nothing about the code, and an active
+// attacker can test one guess per exchange.
 // Spec: pairing.md 3, after CPACE-X25519-SHA512 of draft-irtf-cfrg-cpace.
-// The arithmetic below takes a little more or less time for different codes. One code serves at most ten exchanges
-// (pairing.md 4.5), so that few of these times can be collected.
+// The arithmetic below is not constant-time: its duration depends slightly on the code. One code serves at most ten exchanges
+// (pairing.md 4.5), so that an attacker can collect few timings.
 
 import { assert } from '../base/assert.ts'
 import { NO_BYTES, utf8, Writer } from '../base/bytes.ts'
 import type { Ciphers, KeyPair } from './ciphers.ts'
 
-/** The data that both sides have to know before. */
+/** The inputs that both sides must know before the exchange. */
 export interface CpaceInputs {
   /** The code. */
   readonly secret: Uint8Array
-  /** Names both sides, the one that begins first. */
+  /** Identifies both sides, the initiator first. */
   readonly channel: Uint8Array
-  /** Differs in each exchange. */
+  /** A session id, which differs in each exchange. */
   readonly session: Uint8Array
 }
 
@@ -73,7 +73,7 @@ export function sharedKeyOf(
   return digest(withLengths(NAME_OF_KEY, session, product, ...transcript))
 }
 
-/** Joins strings so that different strings never give the same result. */
+/** Concatenates byte strings with length prefixes, so that different inputs never give the same result. */
 export function withLengths(...parts: readonly Uint8Array[]): Uint8Array {
   const writer = new Writer()
   for (const part of parts) {

@@ -18,10 +18,10 @@ export const RECORDS_VERSION = '1'
 /** The most bytes of frames in one record. */
 export const RECORD_BYTES_MAX = 65_536
 const TAG_BYTES = 16
-/** Up to this size, one more copy is faster than one more part of a write. */
+/** A record up to this size is copied behind its header, because that is faster than writing it as a separate part. */
 const COPY_BYTES_MAX = 4_096
 const NONCE_BYTES = 12
-/** The counter begins after this many zeros. */
+/** The offset of the counter in the nonce. The bytes before it are zero. */
 const COUNTER_START = 4
 const INFO = utf8(`${RECORDS_PROPERTY} ${RECORDS_VERSION}`)
 

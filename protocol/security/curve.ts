@@ -1,5 +1,5 @@
-// CURVE, the mechanism of ZMTP that encrypts a connection and proves who is at its ends. It speaks like libzmq. Inside, the two
-// sides speak NULL: another mechanism creates and reads the properties, and CURVE only encrypts its commands.
+// CURVE, the ZMTP mechanism that encrypts a connection and authenticates both ends, compatible with libzmq. It wraps an inner NULL
+// mechanism, which creates and reads the properties; CURVE only encrypts the inner mechanism's commands.
 // Spec: curve.md, after 26/CURVEZMQ.
 
 import { assert } from '../base/assert.ts'
@@ -39,7 +39,7 @@ export interface CurveOptions {
   readonly allocate?: Allocate | undefined
   /** Whether the keys are still valid. Checked whenever traffic arrives or leaves. Default: they always are. */
   readonly isValid?: (() => boolean) | undefined
-  /** Gets the transient public keys of the client and the server, before `inner` creates or reads properties. */
+  /** Called with the transient public keys of the client and the server, before `inner` creates or reads properties. */
   readonly bind?: ((transientKeys: Uint8Array) => void) | undefined
 }
 
@@ -109,7 +109,7 @@ class LateSeal implements Seal {
 
   seal(frames: Uint8Array): readonly Uint8Array[] {
     if (!this.hasLapsed) return this.#ready.seal(frames)
-    // The other side closes the connection when it gets a frame without encryption.
+    // The key has lapsed, so send an unencrypted ERROR, which makes the other side close the connection.
     const error = new Writer().text1('ERROR').text1(LAPSED).finish()
     return [writeHeader(new Writer(), COMMAND, error.length).bytes(error).finish()]
   }
@@ -127,7 +127,7 @@ class LateSeal implements Seal {
   }
 
   open(frameBytesMax: number): Uint8Array | undefined {
-    // The peer may have another key by now, so only the connection ends.
+    // A TamperError ends only the connection, without blaming the peer, which may have another valid key by now.
     if (this.hasLapsed) throw new TamperError('curve.md 7', LAPSED)
     return this.#ready.open(frameBytesMax)
   }
@@ -187,7 +187,7 @@ abstract class CurveMechanism implements Mechanism {
     return last && this.messages.sealCommand(last)
   }
 
-  /** Passes on the properties of the other side. The connection has its keys now. */
+  /** Passes the other side's properties to the inner mechanism, and starts to encrypt traffic with the session's keys. */
   protected begin(properties: Uint8Array, session: Session): void {
     this.inner.handleCommand({ name: 'READY', data: properties })
     this.messages = new CurveMessages(this.ciphers, session)
@@ -197,7 +197,7 @@ abstract class CurveMechanism implements Mechanism {
         : this.messages
   }
 
-  /** Our properties, as they follow the name of the inner READY. @param theirs the properties of a client that we answer. */
+  /** Our encoded properties: the body of the inner READY without its name. @param theirs on a server, the client's properties. */
   protected properties(theirs?: Uint8Array): Uint8Array {
     const ready = this.inner.pollCommand()
     assert(ready !== undefined && begins(ready, READY), 'the inner mechanism has no READY')
@@ -207,7 +207,7 @@ abstract class CurveMechanism implements Mechanism {
     return new Writer().bytes(properties).text1(RECORDS_PROPERTY).text4(RECORDS_VERSION).finish()
   }
 
-  /** Seals a box whose nonce ends with random bytes. @returns these bytes, and the box. */
+  /** Encrypts a message with a nonce made of `prefix` and random bytes. @returns the random bytes, followed by the box. */
   protected box(prefix: Uint8Array, key: Uint8Array, message: Uint8Array): Uint8Array {
     const tail = this.ciphers.random(LONG_NONCE_BYTES)
     const box = this.ciphers.box.seal(message, concatenate([prefix, tail]), key)
@@ -411,7 +411,7 @@ function offersRecords(properties: Uint8Array): boolean {
 
 interface Welcomed {
   readonly cookieKey: Uint8Array
-  /** Our transient keys. The cookie has the secret one too, as in libzmq, which does not keep it. */
+  /** Our transient key pair. The cookie also contains the secret key, as in libzmq, whose server does not store it. */
   readonly transient: KeyPair
   /** The permanent key that the client wants to talk to. */
   readonly serverKey: Uint8Array

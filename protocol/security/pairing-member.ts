@@ -34,7 +34,7 @@ export type PairingMemberEffect =
   | { readonly type: 'code'; readonly code: string }
   /** A machine has the key. `name` is what it calls itself. */
   | { readonly type: 'joined'; readonly name: string }
-  /** With `admits`: a newcomer knows the code. The owner goes on with the admission, whose messages this key seals. */
+  /** With `admits`: a newcomer has proved the code. The owner continues with the admission, and seals its messages with `key`. */
   | { readonly type: 'proved'; readonly uuid: Uuid; readonly key: Uint8Array }
   | { readonly type: 'late' }
   /** There were too many wrong codes. */
@@ -48,7 +48,7 @@ interface Invitee {
 }
 
 const FAILURES_MAX = 10
-/** The time of an exchange depends on the code, so one code serves only this many (pairing.md 4.5). */
+/** The most exchanges per code, because the duration of each exchange leaks a little about the code (pairing.md 4.5). */
 const EXCHANGES_MAX = 10
 const CODES = 1_000_000
 const CODE_DIGITS = 6
@@ -88,7 +88,7 @@ export class PairingMember {
   handleExit(uuid: Uuid): void {
     this.#invitees.delete(uuid)
     if (uuid !== this.#served || this.#isOver) return
-    // It may not have got the key.
+    // The newcomer exited and may not have received the key, so start over with a new code.
     this.#served = undefined
     this.#refuseAll()
     this.#replaceCode()

@@ -23,7 +23,7 @@ export interface PairingNewcomerOptions {
   readonly code: string
   /** What the member calls us when it says who joined. At most 255 bytes of UTF-8. */
   readonly name: string
-  /** The name of the member. Undefined if any will do. */
+  /** The name of the member to pair with. Undefined: any member. */
   readonly from: string | undefined
   /** When to give up. */
   readonly until: number
@@ -54,7 +54,7 @@ interface Invitation {
   readonly invited: Uint8Array
 }
 
-/** How long after the first invitation another member may answer. All nodes answer the first beacon. */
+/** How long to wait for further invitations after the first. All members answer our first beacon. */
 const CHOICE_MS = 500
 const NAME = /^[a-z]{1,16}-[a-z]{1,16}$/
 
@@ -66,9 +66,9 @@ export class PairingNewcomer {
   #chooseAt = NEVER
   /** The member with which we use the code. */
   #member: Uuid | undefined
-  /** Known until its answer. */
+  /** Set from our offer until the member answers. */
   #exchange: PairingExchange | undefined
-  /** Known after its answer. */
+  /** Set once the member has answered our offer. */
   #secrets: PairingSecrets | undefined
   #isOver = false
 

@@ -18,7 +18,7 @@ const TAG_BYTES = 32
 const SEAL_BYTES = 16
 const KEY_TEXT_BYTES_MAX = 4_096
 const NAME_BYTES_MAX = 255
-/** One message has the whole list of devices. */
+/** The size limit of an admission message. Large, because one message carries the whole list of devices. */
 const ADMISSION_BYTES_MAX = 33_554_432
 
 /** The number of each message, the sizes of its parts, and the most bytes of a last part whose size varies. */

@@ -28,7 +28,7 @@ export interface ZapRequest {
   readonly credentials: readonly Uint8Array[]
 }
 
-/** The status of the handler, what is wrong with its reply, or that a handler is needed and there is none. */
+/** The result of asking the handler: its status code, a defect in its reply, or the absence of a required handler. */
 export type ZapVerdict =
   | '200'
   | '300'
@@ -120,7 +120,7 @@ export class ZapMechanism implements Mechanism {
     return this.#credentials()
   }
 
-  /** Poll the connection afterwards (zmtp.md 4.11). */
+  /** Sets the handler's verdict. Poll the connection afterwards, so that the handshake continues (zmtp.md 4.11). */
   decide(verdict: ZapVerdict): void {
     this.#state = verdict
   }

@@ -17,7 +17,7 @@ export class SealedTraffic {
   /** Sealed parts for the stream. */
   #parts: readonly Uint8Array[] = []
   #partIndex = 0
-  /** A part of the output that was too large to be sealed with the one before it. */
+  /** An output part that did not fit into the previous batch, and is sealed next. */
   #next: Uint8Array | undefined
 
   constructor(seal: Seal) {
@@ -57,7 +57,7 @@ export class SealedTraffic {
     }
   }
 
-  /** Adds the parts that follow, because sealing two parts takes longer than sealing both at once. The result is valid until the next call. */
+  /** Joins the following output parts to `first`, because one seal is faster than several. The result is valid until the next call. */
   #gather(first: Uint8Array, output: FrameWriter | undefined): Uint8Array {
     let size = first.length
     for (;;) {
@@ -88,7 +88,7 @@ export class SealedTraffic {
     this.#seal.filled?.(count)
   }
 
-  /** Passes the next frames to the input, which has read all others. @returns false if there are none. @throws WireError */
+  /** Decrypts the next frames into `input`, which must have no unread frames. @returns false if there are none. @throws WireError */
   open(input: FrameReader, frameBytesMax: number): boolean {
     if (this.#isHandshake) return false
     try {

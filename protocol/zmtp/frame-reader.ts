@@ -21,8 +21,8 @@ export const SHORT_HEADER_BYTES = 2
 /** Size of the header if the length of the body takes eight bytes. */
 export const LONG_HEADER_BYTES = 9
 /**
- * Sizes of the memory that a stream is read into. A link whose reads bring little has none; the size doubles when a read fills
- * the memory. With half of this maximum, messages of 100 KiB took a fifth longer.
+ * Size limits of the read window, the buffer that a stream is read into. A quiet link has no window; the size doubles when a read fills it.
+ * With half of this maximum, messages of 100 KiB took a fifth longer.
  */
 const WINDOW_BYTES_MIN = 4_096
 const WINDOW_BYTES_MAX = 131_072
@@ -38,11 +38,11 @@ const QUIET_BYTES_MAX = 512
 const GATHER_BYTES_MIN = 512
 const NO_BUFFER = NO_BYTES.buffer
 /**
- * Allocates memory with a buffer of its own. The bytes may have any value until they are written: clearing them first made
- * messages of 1 KiB to 1 MiB take 3 to 8 % longer.
+ * Allocates a Uint8Array with its own ArrayBuffer. The bytes may be uninitialized, because zeroing them made messages of 1 KiB to 1 MiB
+ * take 3 to 8 % longer.
  */
 export type Allocate = (bytes: number) => Uint8Array
-/** Allocates memory that is cleared, as JavaScript does. */
+/** Allocates zero-filled memory. */
 export const allocateClear: Allocate = (bytes) => new Uint8Array(bytes)
 
 interface Gathered {
@@ -50,7 +50,7 @@ interface Gathered {
   readonly size: number
   body: Uint8Array
   have: number
-  /** The bytes that it has taken from the MemoryBudget. */
+  /** The bytes that this frame has reserved from the MemoryBudget. */
   aheadBytes: number
 }
 
@@ -62,7 +62,7 @@ interface Gathered {
 export class FrameReader {
   /** The flags of the frame that next() found. */
   flags = 0
-  /** Its body: these bytes, from `start` to before `end`. Valid until next() is called again. */
+  /** The frame's body is in these bytes, from `start` up to, but not including, `end`. Valid until next() is called again. */
   octets: Uint8Array = NO_BYTES
   start = 0
   end = 0
@@ -92,7 +92,7 @@ export class FrameReader {
   readonly #allocate: Allocate
   readonly #largeBytes: number
 
-  /** @param copiesViews whether the program gives each body memory of its own. */
+  /** @param copiesViews whether the caller copies each body that is a view into a buffer of its own. */
   constructor(allocate = allocateClear, copiesViews = false) {
     this.#allocate = allocate
     this.#largeBytes = copiesViews ? LARGE_COPIED_BYTES : LARGE_BYTES
@@ -123,7 +123,7 @@ export class FrameReader {
    */
   room(): Uint8Array | undefined {
     const gathered = this.#gathered
-    // Unread bytes have to be moved before new ones arrive. Only next() lets a body grow, because that can fail.
+    // Read directly into the incomplete body only if no unread bytes precede and it has room. Only next() grows it, as that can fail.
     if (gathered !== undefined && gathered.have < gathered.body.length && this.#from === this.#to) {
       this.#target = gathered
       this.#isLent = true
@@ -135,7 +135,7 @@ export class FrameReader {
     if (this.#windowBytes === 0 && free < QUIET_BYTES_MAX) return undefined
     this.#isLent = true
     if (free < this.#windowBytes / 4 || left + free < this.#wantedBytes) {
-      // The unread bytes are moved. Views keep the old memory alive.
+      // Copy the unread bytes into a new window. Views that were handed out keep the old window alive.
       const bytes = Math.max(this.#windowBytes, this.#wantedBytes, 2 * left)
       const window = this.#allocate(bytes)
       window.set(this.#memory.subarray(this.#from, this.#to))
@@ -143,7 +143,7 @@ export class FrameReader {
       this.#isWindow = true
       this.#from = 0
       this.#to = left
-      // A quiet link needs less memory each time, and finally none.
+      // Halve the next window, down to none, so that a link that becomes quiet frees its memory.
       this.#windowBytes = this.#windowBytes > WINDOW_BYTES_MIN ? this.#windowBytes / 2 : 0
     }
     return new Uint8Array(this.#memory.buffer, this.#to)
@@ -170,8 +170,8 @@ export class FrameReader {
   }
 
   /**
-   * Memory of everything that waits here: unread bytes, and the memory of an incomplete frame. Memory from the budget counts only
-   * once it is filled, so that a peer cannot use up other limits by an announcement.
+   * The memory in use: unread bytes, and the buffer of an incomplete frame. A buffer preallocated from the budget counts only as far as it
+   * is filled, so that a peer cannot exhaust other limits just by announcing a large frame.
    */
   get size(): number {
     const unreadBytes = this.#to - this.#from
@@ -180,7 +180,7 @@ export class FrameReader {
     return unreadBytes + (gathered.aheadBytes > 0 ? gathered.have : gathered.body.length)
   }
 
-  /** Whether the reader can be freed: it is empty, room() lent no memory, and little arrived last. */
+  /** Whether the reader can be freed: it is empty, no memory from room() is in use, and the last read was small. */
   get idle(): boolean {
     const hasNothing = this.#memory.length === 0 && this.#gathered === undefined
     return hasNothing && this.#windowBytes === 0 && !this.#isLent
@@ -190,7 +190,7 @@ export class FrameReader {
     this.#from += count
   }
 
-  /** The peer is known, so its window may grow. @param budget lets a large body get its final memory as soon as it is announced. */
+  /** Lets the read window grow, because the peer is now known. @param budget allows preallocating a large body when it is announced. */
   trust(budget?: MemoryBudget): void {
     this.#budget = budget
     this.#windowBytesMax = WINDOW_BYTES_MAX
@@ -253,8 +253,8 @@ export class FrameReader {
   }
 
   /**
-   * Finds a complete message of two frames whose first is short, because nearly all messages are like this. Reading the frames
-   * one by one took a fifth longer. `start` and `end` are those of the first frame then; second() returns the other.
+   * Fast path for a complete two-frame message with a short first frame, which nearly all messages are. Reading the frames one by one took
+   * a fifth longer. Afterwards `start` and `end` delimit the first frame, and second() returns the second.
    * @returns false if the next message is different or incomplete: use next().
    */
   pair(bytesMax: number): boolean {
@@ -299,7 +299,7 @@ export class FrameReader {
     this.#offset = memory.byteOffset
   }
 
-  /** More bytes are needed. A quiet link frees its memory. */
+  /** Called when more bytes are needed. Frees the buffer of a quiet link. */
   #rest(): boolean {
     this.octets = NO_BYTES
     if (this.#from === this.#to && !this.#isLent && (this.#isQuiet || !this.#isWindow)) {

@@ -15,8 +15,8 @@ export const COPY_BYTES_MAX = 4_096
 const CHUNK_BYTES_MIN = 256
 const CHUNK_BYTES_MAX = 65_536
 /**
- * Free chunks that any writer can use again. Allocating a new one takes as long as ten messages, and collecting it as garbage takes
- * the same time once more. The limit is what one busy connection uses while it waits for confirmations.
+ * A pool of free chunks for all writers. Allocating a chunk takes as long as ten messages, and so does garbage-collecting it. The pool is
+ * limited to what one busy connection uses while it waits for confirmations.
  */
 const spares: Uint8Array[] = []
 const SPARES_MAX = 128
@@ -45,7 +45,7 @@ export class FrameWriter {
   #givenBytes = 0
   /** Chunks that can be used again once the stream has written them. */
   #lent = NOTHING
-  /** How many of #lent belong to writes that are complete. */
+  /** How many chunks at the front of #lent were handed to the stream by release(), and can be reused in drained(). */
   #lentCount = 0
   /** Bytes that wait for poll(). */
   #size = 0
@@ -213,7 +213,7 @@ export class FrameWriter {
     if (this.#kept === undefined) this.#leaveChunk()
     this.#lentCount = this.#lent.length
     if (isTaken) this.drained()
-    // While messages wait for their confirmation, chunks only grow, so that many small writes share few of them.
+    // Do not shrink the chunk size while messages are unconfirmed, so that many small writes share few chunks.
     if (this.#isConfirmed) this.#shrink()
   }
 
@@ -261,7 +261,7 @@ export class FrameWriter {
     this.#end = 0
   }
 
-  /** Remembers the current chunk, if it can be used again. Only the smallest and largest can, because most links need one of these. */
+  /** Marks the current chunk for later reuse. Only chunks of the minimum or maximum size are pooled, because most links use those sizes. */
   #lend(): void {
     const { length } = this.#chunk
     if (length !== CHUNK_BYTES_MIN && length !== CHUNK_BYTES_MAX) return

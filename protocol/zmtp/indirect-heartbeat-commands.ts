@@ -3,7 +3,7 @@
 
 import { Reader, Writer } from '../base/bytes.ts'
 
-/** Asks for the roll, and puts the sender on it. */
+/** Requests the receiver's roll (the nodes that it knows to be alive), and adds the sender to that roll. */
 export interface RollCall {
   readonly type: 'roll-call'
   /** The digest of the last roll that the receiver sent, or 0. */
@@ -13,11 +13,11 @@ export interface RollCall {
 /** The nodes that have lately asked the sender for its roll. */
 export interface Roll {
   readonly type: 'roll'
-  /** Each of them has asked within this time. */
+  /** Every listed node has asked for the roll within this time. */
   readonly freshMs: number
   /** The sum of all ids, modulo 2^32. */
   readonly digest: number
-  /** The last four bytes of each uuid. Empty if the call had the same digest. */
+  /** The last four bytes of each listed uuid. Empty if the request had the same digest, because the caller already has the list. */
   readonly ids: readonly number[]
 }
 

@@ -1,4 +1,4 @@
-// Mechanisms, which decide in the handshake whether a peer is accepted, and the one that accepts everybody.
+// The interface of security mechanisms, which accept or refuse a peer in the handshake, and the NULL mechanism, which accepts everybody.
 // Spec: zmtp.md 4, after 37/ZMTP "The NULL Security Mechanism".
 
 import { assert } from '../base/assert.ts'
@@ -22,7 +22,7 @@ export class Refusal extends WireError {
   }
 }
 
-/** Properties that a side sends in its handshake. Keys are lower case; the last of several equal ones counts. */
+/** Properties that a side sends in its handshake. Keys are lower case; of duplicate keys, the last wins. */
 export type Metadata = ReadonlyMap<string, Uint8Array>
 
 /** The longest identity, in bytes (zmtp.md 4.4). */
@@ -32,13 +32,13 @@ export const IDENTITY_BYTES_MAX = 255
 const PROPERTIES_MAX = 64
 const READY = commandName('READY')
 
-/** Changes everything that follows a handshake, for instance by encryption. */
+/** Transforms all traffic after the handshake, for instance by encrypting it. */
 export interface Seal {
   /** @param frames the next bytes of our frames. @returns the bytes to send: none if the rest of a frame is needed first. */
   seal(frames: Uint8Array): readonly Uint8Array[]
   /** Takes the next bytes that arrived, in pieces of any size. */
   add(bytes: Uint8Array): void
-  /** Optional, saves copies: memory for the next bytes, and how many of them arrived there. */
+  /** Optional, to save a copy: room() returns memory to read into, and filled() reports how many bytes were read. */
   room?(): Uint8Array | undefined
   filled?(count: number): void
   /**

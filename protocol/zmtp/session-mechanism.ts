@@ -15,7 +15,7 @@ import {
 } from './mechanism.ts'
 import { decodeJamClaim, encodeJamClaim, type JamClaim } from './stall-report.ts'
 
-/** The property of READY that a contact uses (zmtp.md 8.1). */
+/** The property of READY that a session uses (zmtp.md 8.1). */
 export const CONTACT_PROPERTY = 'X-Lyre-Contact'
 /** The property by which a side promises to report progress (zmtp.md 8.7). */
 const PROGRESS_PROPERTY = 'X-Lyre-Progress'
@@ -30,7 +30,7 @@ const NONCE_BYTES = 16
 /** A keyed hash (HMAC-SHA256). */
 export type Prove = (key: Uint8Array, data: Uint8Array) => Uint8Array
 
-/** The bytes of a token as characters, because a short string takes a fifth of the memory of an array, and each peer has two. */
+/** A session token, one character per byte. A short string takes a fifth of the memory of an array, and each peer has two tokens. */
 export type ContactToken = string
 
 /** One side's state of a session. */
@@ -44,12 +44,12 @@ export interface KnownContact {
 
 /** The result of the handshake. */
 export interface Agreement {
-  /** Whether the contact continues. Otherwise a new one begins, with this token. */
+  /** Whether the session continues. Otherwise a new one begins, with this token. */
   readonly continues: boolean
   readonly token: ContactToken
-  /** How many messages of the other side we have, according to our handshake. */
+  /** How many messages we reported as received in our handshake. */
   readonly told: number
-  /** How many of our messages the other side has. */
+  /** How many of our messages the other side reported as received. */
   readonly read: number
 }
 
@@ -71,15 +71,15 @@ export class DiallingMechanism implements Mechanism {
   readonly name = 'NULL'
   readonly #null: NullMechanism
   readonly #prove: Prove
-  /** The token of a new contact. */
+  /** The token of a new session. */
   readonly #token: Uint8Array
   readonly #contact: KnownContact | undefined
-  /** Our request to continue a contact. */
+  /** Our request to continue a session. */
   readonly #offer: Uint8Array | undefined
   #last: Uint8Array | undefined
   agreement: Agreement | undefined
 
-  /** @param contact the contact that is to continue; undefined if one begins. */
+  /** @param contact the session to resume, or undefined to begin a new one. */
   constructor({ identity, prove, random }: DiallingOptions, contact: KnownContact | undefined) {
     this.#prove = prove
     this.#contact = contact
@@ -101,7 +101,7 @@ export class DiallingMechanism implements Mechanism {
     this.agreement ??= { continues: false, token: tokenOf(this.#token), told: 0, read: 0 }
   }
 
-  /** Proves that we know the contact if the other side knows it too. Otherwise sends the token of a new one. */
+  /** Builds our reply: a proof that we know the session's token if the other side proved it too, otherwise the token of a new session. */
   #proofFor(offer: Uint8Array, answer: Uint8Array): Uint8Array {
     const { token, received } = this.#contact as KnownContact
     const theirs = answer.subarray(0, OFFER_BYTES)
@@ -132,7 +132,7 @@ export class AcceptingMechanism implements Mechanism {
   readonly name = 'NULL'
   readonly #options: AcceptingOptions
   #null: NullMechanism | undefined
-  /** Whether the other side still has to send something: the proof, or the token of a new contact. */
+  /** Whether the other side still has to send something: the proof, or the token of a new session. */
   #isWaiting = false
   #expected: Uint8Array | undefined
   #jam: JamClaim | undefined
@@ -233,7 +233,7 @@ function octetsOf(token: ContactToken): Uint8Array {
   return Uint8Array.from(token, (character) => character.charCodeAt(0))
 }
 
-/** Encodes a request to continue: a nonce, and how many messages this side has. */
+/** Encodes a request to resume a session: a nonce, and how many messages this side has received. */
 function offerOf(nonce: Uint8Array, received: number): Uint8Array {
   assert(nonce.length === NONCE_BYTES, 'a nonce has 16 bytes')
   const offer = new Uint8Array(OFFER_BYTES)
@@ -247,7 +247,7 @@ function countOf(offer: Uint8Array): number {
   return Number(new DataView(buffer, byteOffset + NONCE_BYTES, COUNT_BYTES).getBigUint64(0))
 }
 
-/** The text whose hash proves that a side knows the token: the name of the side, and the requests of both. */
+/** The data that a side hashes to prove that it knows the token: the name of that side, and both sides' requests to resume. */
 function proofText(
   side: 'mailbox' | 'inbox',
   dialled: Uint8Array,

@@ -9,7 +9,7 @@ export type JamCause = 'stalls' | 'breaks'
 
 /** A report that one message has failed to get through over several connections. */
 export interface JamClaim {
-  /** How many of its messages have arrived before that one. */
+  /** How many of the reporting side's messages arrived before the blocked one. */
   readonly count: number
   readonly cause: JamCause
 }

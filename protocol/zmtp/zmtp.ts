@@ -148,7 +148,7 @@ type State =
 const READY_STATE: State = { type: 'ready' }
 const ENDED_STATE: State = { type: 'closed', error: undefined }
 
-/** A message object for the next connection that reads. Quiet connections have none. */
+/** One pooled message object, taken by the next connection that reads, so that quiet connections need not hold their own. */
 let spareMessage: ZmtpMessage | undefined
 
 function takeMessage(): ZmtpMessage {
@@ -183,17 +183,17 @@ export class ZmtpConnection {
   #hasPinged = false
   /** Whether messages are kept until they are confirmed. */
   #keeps = false
-  /** The position at which the present writer began. */
+  /** The value of `position` when the current FrameWriter was created. */
   #writerStart = 0
-  /** The TTL that the other side promised. Undefined instead of infinite, because that takes less memory. */
+  /** The TTL from the other side's PING. Undefined instead of Infinity if there is none, because that takes less memory. */
   #ttlMs: number | undefined
   #deadline: number | undefined
 
   /**
    * Queues our greeting.
-   * @param options our side of the connection. The mechanism sends our properties. `allocate` returns memory to read into. Connections
-   * with the same `allocate` share one budget for announced frames (zmtp.md 3.11). Without it, memory only grows with the bytes.
-   * `copiesViews` says that the program gives each frame memory of its own, so that large ones are better read into such memory.
+   * @param options our side of the connection. The mechanism sends our properties. `allocate` returns memory to read into. Connections with
+   * the same `allocate` share one budget for preallocating frames (zmtp.md 3.11). Without it, buffers grow only as bytes arrive.
+   * `copiesViews` says that the caller copies each frame into its own buffer, so large frames are better read directly into one.
    */
   constructor(
     options: {
@@ -374,7 +374,7 @@ export class ZmtpConnection {
     this.#output?.keep()
   }
 
-  /** How many bytes were queued since keep(). Pass it to confirm() once the other side has answered a PING from this position. */
+  /** How many bytes were queued since keep(). Pass it to confirm() once the other side has answered a PING sent at this position. */
   get position(): number {
     return this.#writerStart + (this.#output?.position ?? 0)
   }
@@ -420,7 +420,7 @@ export class ZmtpConnection {
     this.#freeOutput()
   }
 
-  /** Frees the writer of a quiet connection. Positions go on, so that a late answer confirms nothing that is written later. */
+  /** Frees the writer of a quiet connection. `position` keeps counting, so that a late answer cannot confirm later writes. */
   #freeOutput(): void {
     if (!this.#output?.idle) return
     this.#writerStart = this.position

@@ -17,7 +17,7 @@ export const HELLO_HEADERS_MAX = 64
 export const ID_HEADER = 'X-LYRE-ID'
 /** The header of a short-lived command such as `lyre peers`, which is not part of an installation. */
 export const VISITOR_HEADER = 'lyre-visitor'
-/** The header of the node of a tab, with the uuid of the node that serves the page. */
+/** The header that marks the node of a browser tab. Its value is the uuid of the node that serves the page. */
 export const BROWSER_HEADER = 'lyre-browser'
 /** The header with the public key of a node that only speaks CURVE, in Z85. C Zyre has the same. */
 export const PUBLIC_KEY_HEADER = 'X-PUBLICKEY'
@@ -84,7 +84,7 @@ const whisperWriter = new Writer().u16(SIGNATURE).u8(IDS.whisper).u8(VERSION).u1
 const GROUP_LIMIT = { bytesMax: TEXT_BYTES_MAX, rule: 'zre.md 2.6' }
 const VALUE_LIMIT = { bytesMax: HEADER_VALUE_BYTES_MAX, rule: 'zre.md 2.6' }
 
-/** The property of READY by which a mailbox of Lyre says that it continues after a lost connection (zre.md 2.10). */
+/** The READY property with which an earlier version of Lyre asks to resume after a lost connection (zre.md 2.10). */
 export const SEQUENCE_PROPERTY = 'X-ZRE-Sequence'
 
 /** The identity of a mailbox, and in Lyre also of an inbox: byte 1, then the uuid (zre.md 2.1). */
@@ -205,7 +205,7 @@ export function decodeMessage(message: {
   return decoded
 }
 
-/** Returns a list that the receiver may change; the empty list is shared. */
+/** Returns a frame list that the receiver may modify. An empty list is replaced, because the original may be shared. */
 function ownOf(content: Frames): Frames {
   return content.length === 0 ? [] : content
 }
