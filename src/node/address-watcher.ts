@@ -42,9 +42,9 @@ export interface AddressWatcherOptions {
 
 /** Opens and closes inboxes, as the mesh does. */
 export interface Inboxes {
-  /** @returns the port. An inbox that is open stays as it is. */
+  /** Opens an inbox at this address, unless one is open there. @returns its port. */
   listen(address: string, ports: PortRange): Promise<number>
-  /** Accepts no more connections there. Existing ones stay. */
+  /** Accepts no more connections at this address. Existing connections stay open. */
   unlisten(address: string): void
   /** Closes the inbox and its connections. */
   leave(address: string): void
@@ -60,7 +60,7 @@ export interface AddressCheck {
 
 /** The result of follow(). */
 export interface Move {
-  /** The node has other addresses than before, or more, or fewer. */
+  /** Whether the node's addresses or ports have changed. */
   readonly isElsewhere: boolean
   /** A lost address has returned. Its old sockets may no longer receive anything. */
   readonly isBack: boolean
@@ -70,9 +70,9 @@ export interface Move {
 
 type Unlisted = NonNullable<InterfaceChoice['unlisted']>
 
-/** Listing the addresses takes a tenth of a millisecond, and they seldom change. */
+/** How often to poll the addresses. Listing them takes a tenth of a millisecond, and they seldom change. */
 const CHECK_INTERVAL_MS = 2_000
-/** After a shorter delay, the process was only busy. */
+/** The shortest delay that counts as a sleep. A shorter one means that the process was only busy. */
 const SLEEP_MIN_MS = 5_000
 /** How long a lost address is kept, because a cable may be plugged in again, or WiFi may roam to another access point. */
 const GRACE_MS = 10_000
@@ -102,13 +102,13 @@ export class AddressWatcher {
   #wallAt = 0
   /** When each lost address was first missing. */
   readonly #gone = new Map<string, number>()
-  /** The parameter `heard` of the last check(). */
+  /** The `heard` argument of the last check(). See {@link InterfacePreferences}. */
   #heard: readonly string[] = []
   #isDueNow = false
-  /** Ends the pause of open(). */
+  /** Wakes open() while it waits for an interface. */
   #endPause: (() => void) | undefined
   #abandoned: { readonly reason: unknown } | undefined
-  /** No inbox could be opened on one of the chosen interfaces. */
+  /** Whether an inbox failed to open on a chosen interface, so that the next check tries again. */
   #isPartial = false
 
   constructor(host: Host, options: AddressWatcherOptions, inboxes: Inboxes) {
@@ -142,7 +142,7 @@ export class AddressWatcher {
           if (!this.#options.awaitInterface) {
             if (!isOffline(this.#interfaces, this.#options.interfaces)) throw error
             this.#situation = OFFLINE
-            // An address that is listed already may become usable without a change of the list.
+            // Retry at each check, because a listed address may become usable while the list stays the same.
             this.#isPartial = error instanceof NetworkError
             warnOf('no-interface', 'the node joins the network when an interface comes up')
             return OFFLINE
@@ -213,7 +213,7 @@ export class AddressWatcher {
     return this.#isDueNow ? this.#checkedAt : this.#checkedAt + CHECK_INTERVAL_MS
   }
 
-  /** Moves the inboxes to the current addresses of the machine. If none fits, the node keeps those that it has. */
+  /** Moves the inboxes to the machine's current addresses. If no address fits, the node keeps its old ones. */
   async follow(): Promise<Move> {
     const interfaces = this.#list()
     const before = this.addressState
@@ -250,7 +250,7 @@ export class AddressWatcher {
     return { ...choice, unlisted: { ...unlisted, msAgo: this.#host.clock.now() - at } }
   }
 
-  /** Returns the last list if listing fails. It needs a file descriptor, and the process may have run out of them for a moment. */
+  /** Lists the interfaces, or returns the last list on failure. Listing needs a file descriptor, and those may run out for a moment. */
   #list(): readonly NetworkInterface[] {
     try {
       this.#interfaces = this.#host.interfaces()
@@ -331,7 +331,7 @@ export class AddressWatcher {
     }
     for (const [address, since] of [...this.#gone]) {
       if (now - since < GRACE_MS) continue
-      // The node has no other address, so it keeps this one until another replaces it.
+      // The node has no other address, so it keeps the lost address until a new one replaces it.
       if (places.some((place) => place.chosen.address === address)) {
         this.#gone.set(address, now)
       } else {

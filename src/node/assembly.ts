@@ -67,7 +67,7 @@ export class NodeAssembly
   readonly hooks: SimulationHooks | undefined
   readonly settings: Settings
   readonly uuid: Uuid
-  /** The option `name`, or its default. A list of devices may change what peers see. */
+  /** The option `name`, or its default. Peers may see a different name if the device list renames the node. */
   readonly givenName: string
   readonly harmony: Harmony
   readonly driver: Driver
@@ -187,7 +187,7 @@ export class NodeAssembly
     return this.channels
   }
 
-  /** The first call lets this node take part in the exchange of values. */
+  /** Returns the live values. The first call creates them, which makes the node exchange values with its peers. */
   openValues(): Values {
     this.values ??= new Values({
       clock: this.host.clock,

@@ -15,13 +15,13 @@ interface CommandsNode {
   readonly hooks: SimulationHooks | undefined
 }
 
-/** Unlike the methods of `Lyre`, these also take the groups of channels, and check no rights. */
+/** The commands of a node, such as join. Unlike the methods of `Lyre`, they also accept channel groups, and check no rights. */
 export class Commands {
   readonly #harmony: Harmony
   readonly #driver: Driver
   readonly #settings: Settings
   readonly #hooks: SimulationHooks | undefined
-  /** Bytes of our groups in a HELLO. */
+  /** How many bytes our group names take up in a HELLO. */
   #groupBytes = 0
 
   constructor({ harmony, driver, settings, hooks }: CommandsNode) {

@@ -24,7 +24,7 @@ import type { OutsiderKind } from './security/membership.ts'
 
 /** The callbacks of discovery. */
 export interface DiscoveriesHandlers extends PartHandlers {
-  /** A neighbour beacons on an interface that the node does not use: heardAddresses() has one more address. */
+  /** A neighbour's beacon arrived on an unused interface, whose address heardAddresses() now includes. */
   readonly heardElsewhere: () => void
   /** A neighbour cannot talk with this node because of the network key. */
   readonly outsider: (kind: OutsiderKind, address: string) => void
@@ -40,7 +40,7 @@ export interface DiscoveriesDiagnostics {
   readonly seeds: readonly SeedDiagnostics[]
 }
 
-/** The warning `not-dialled` comes once an hour for each node, and for this many nodes a minute. */
+/** The rate limits of the warning `not-dialled`: once an hour per node, and at most WITHHELD_MAX a minute. */
 const WITHHELD_QUIET_MS = 3_600_000
 const WITHHELD_MAX = 4
 /** A round of a scan takes 13 s on a network with 256 addresses. */
@@ -51,7 +51,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
   readonly #node: NodeContext
   readonly #handlers: DiscoveriesHandlers
   readonly #warnings: Warnings
-  // Created by each start, so that diagnostics count from there.
+  // Each start creates these anew, so that their diagnostics count from that start.
   #beacon: BeaconDiscovery | undefined
   #scan: ScanDiscovery | undefined
   #mdns: MdnsDiscovery | undefined
@@ -81,7 +81,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
     this.#mdns = settings.mdns ? this.#createMdns() : undefined
     this.#gossip = this.#createGossip()
     this.#seeds = this.#createSeeds()
-    // The scan is first, so that a node whose start it refuses has announced nothing.
+    // Start the scan first: if it refuses the subnet and fails the start, the node has not announced itself yet.
     const all = [this.#scan, this.#beacon, this.#mdns, this.#gossip, this.#seeds]
     this.#used = all.filter((discovery) => discovery !== undefined)
     for (const discovery of this.#used) await discovery.start(at)
@@ -126,7 +126,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
   }
 
   async follow(at: Whereabouts, { isElsewhere, isBack }: AddressChange): Promise<void> {
-    // Interfaces that the node does not use may have changed too, such as those of containers.
+    // Update the listeners on unused interfaces, such as container bridges, which may have changed even if ours have not.
     if (!isElsewhere) await this.#beacon?.overhear(at.unused ?? [])
     for (const discovery of this.#used) {
       if (isElsewhere || discovery.isPartial) await discovery.start(at)
@@ -159,7 +159,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
     return at
   }
 
-  /** Local addresses on whose networks the node receives beacons of a neighbour that it hears on no other interface. */
+  /** The local addresses of interfaces that are the only ones on which some neighbour's beacons arrive. */
   heardAddresses(): readonly string[] {
     return this.#beacon?.heardAddresses() ?? []
   }

@@ -38,7 +38,7 @@ export class Dispatcher {
   readonly #lyre: PublicNode
   readonly #node: DispatchingNode
   readonly #streams = new Set<EventStream>()
-  /** The last warning of the node itself, which the streams and the log already have. */
+  /** The last warning that emit() dispatched. handleWarning() skips it, because the streams and the log already have it. */
   #ownWarning: WarningEvent | undefined
 
   constructor(lyre: PublicNode, node: DispatchingNode) {
@@ -95,7 +95,7 @@ export class Dispatcher {
     this.emit(event)
   }
 
-  /** Whether it is about the group of a channel that this node has not opened, or a shout without the right. */
+  /** Whether to hide an event from the program: a join or leave of a channel's group, or a shout whose sender lacks the right. */
   #isHidden(event: LyreEvent): boolean {
     if (event.type === 'join' || event.type === 'leave')
       return channelOfGroup(event.group) !== undefined
@@ -117,7 +117,7 @@ export class Dispatcher {
     // A stream that a handler of `stop` opens is for the next start, so it must not end here.
     const ending = event.type === 'stop' ? [...this.#streams] : undefined
     if (this.#streams.size > 0) for (const stream of this.#streams) stream.push(event)
-    // For an exit, the handlers of channels have run already, so the simulation has to be woken too.
+    // `heard` decides whether to wake a simulation. An exit counts if there are channels, because their handlers have already run.
     let heard =
       this.#streams.size > 0 || (this.#node.channels !== undefined && event.type === 'exit')
     if (event.type === 'warning') this.#ownWarning = event

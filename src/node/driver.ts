@@ -73,9 +73,9 @@ export class Driver {
   readonly #parts: NodeParts
   #session: Session | undefined
   #phase: Diagnostics['state'] = 'stopped'
-  /** The last call of start(), unless it has failed or stop() has followed. */
+  /** The last call of start(). Undefined if it has failed, or if stop() was called after it. */
   #lastStart: StartCall | undefined
-  /** The calls of stop() that have a start to end, and have not done so yet. */
+  /** The unfinished calls of stop() that followed a start(). */
   readonly #endings = new Set<Linger>()
   /** Calls of start() and stop(), and moves to other addresses. */
   readonly #jobs = new SerialQueue()
@@ -88,7 +88,7 @@ export class Driver {
   #partsAt = NEVER
   /** The last time passed to Harmony. It has no initializer, because V8 would then allocate a heap number for each message. */
   #lastNow: number
-  /** How many more commands may reuse that time. */
+  /** How many more commands may reuse `#lastNow` before the clock is read again. */
   #commandCount = 0
 
   constructor(node: NodeContext, handlers: DriverHandlers) {
@@ -126,7 +126,7 @@ export class Driver {
     })
   }
 
-  /** What the node does on the network. It is `started` until the goodbye, also during the hooks of beforeStop(). */
+  /** The actual state on the network. Unlike `state`, it stays `started` until the goodbye, also during the hooks of beforeStop(). */
   get phase(): Diagnostics['state'] {
     return this.#phase
   }
@@ -325,7 +325,7 @@ export class Driver {
     this.#arm()
   }
 
-  /** If a handler gives Harmony a command meanwhile, its effects join the same queue. */
+  /** Executes all effects of Harmony. Effects that a handler causes meanwhile are picked up by the running loop. */
   #drain(): void {
     if (this.#isDraining) return
     this.#isDraining = true
@@ -377,7 +377,7 @@ export class Driver {
     }
   }
 
-  /** The application comes last, so that logs have the event before everything that the application does because of it. */
+  /** Passes a peer event to the parts and then to the application, so that the log shows it before the application's reaction. */
   #dispatchPeer(event: PeerChange): void {
     const now = this.now()
     if (!('group' in event) || isOfApplication(event.group)) {
@@ -388,7 +388,7 @@ export class Driver {
   }
 
   #dispatchLink(connection: ConnectionId, change: ConnectionChange): void {
-    // Only for peers that have entered, because parts forget a peer when it exits.
+    // Name the peer only while it is entered, because parts forget a peer when it exits.
     const uuid = this.#node.harmony.uuidAt(connection)
     const peer = uuid === undefined ? undefined : this.#node.harmony.peer(uuid)?.uuid
     for (const part of this.#parts.list) part.handleLink?.(connection, change, peer)
@@ -456,7 +456,7 @@ export class Driver {
     }
   }
 
-  /** When a read began, or the last time that Harmony got if that is later, because its time must not go back. */
+  /** The time to pass to Harmony for a read: `readAt`, clamped so that Harmony's time never goes back. */
   #since(readAt: number): number {
     if (readAt > this.#lastNow) this.#lastNow = readAt
     return this.#lastNow

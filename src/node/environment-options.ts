@@ -1,4 +1,4 @@
-// Lets variables of the environment replace the options of a node. They are the variables of the command's flags for the network.
+// Lets environment variables override the options of a node. They are the same variables that back the command's network flags.
 
 import { UsageError } from '../errors.ts'
 import {
@@ -16,9 +16,9 @@ import { looksLikeKey } from './security/key-text.ts'
 import { copyNodeOptions, resolveOptions } from './settings.ts'
 
 /**
- * The options, with those replaced that a variable sets.
+ * Returns the options with the overrides from environment variables applied.
  * @param userKey the key that `lyre secure` has saved, if there is one.
- * @throws UsageError if an option is wrong, or a variable, which it names.
+ * @throws UsageError if an option or a variable is wrong. The message names the variable.
  */
 export function withVariables(
   given: LyreOptions,

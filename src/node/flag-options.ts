@@ -18,7 +18,7 @@ export interface TextOption {
   readonly variable: string
   /** The text of --help. */
   readonly what: string
-  /** Reads one value. A switch has none. resolveOptions() checks the result. @throws UsageError */
+  /** Parses one value; resolveOptions() validates it later. Undefined for a boolean switch. @throws UsageError */
   readonly parse?: (text: string) => unknown
   /** The flag can be given several times, and the variable is a list. */
   readonly repeats?: true
@@ -159,12 +159,12 @@ type ValueOf<Row> = Row extends { readonly parse: (text: string) => infer Value 
     : Value
   : boolean
 
-/** The values that the flags and variables of the table have. */
+/** The parsed values of the flags and variables in TEXT_OPTIONS. */
 export type TextSettings = {
   readonly [Key in keyof typeof TEXT_OPTIONS]?: ValueOf<(typeof TEXT_OPTIONS)[Key]>
 }
 
-/** The options, with the one of this row replaced. @param options a plain object. */
+/** Returns a copy of `options` in which the option of one TEXT_OPTIONS row is set to `value`. @param options a plain object. */
 export function withOption(
   options: LyreOptions,
   { option }: TextOption,
@@ -180,7 +180,7 @@ const VERBATIM = /_(PASSWORD|TOKEN|THEN)$/
 /** Names that people guess for LYRE_KEY_FILE. */
 const STRAY_KEY = /^LYRE_(NETWORK_?)?KEY(_?(FILE|PATH))?$/
 
-/** Call it before a node starts without a key. @throws UsageError if a variable shows that the user meant to give one. */
+/** Call it before a node starts without a key. @throws UsageError if a misnamed variable shows that the user meant to give a key. */
 export function refuseStrayKey(variables: Environment): void {
   const stray = Object.keys(variables).find(
     (name) => STRAY_KEY.test(name) && readVariable(variables, name) !== undefined,

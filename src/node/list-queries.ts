@@ -45,7 +45,7 @@ export interface List<Item> {
 export interface ListsNode {
   readonly clock: Clock
   isStarted(): boolean
-  /** `early`: the node has just started. `short`: it knows that answers are missing. */
+  /** Whether a list is complete. `early`: the node has only just started. `short`: answers are known to be missing. */
   stateOf(channel: string | undefined): 'settled' | 'early' | 'short'
   sync(options: SyncOptions & FindOptions, site: CallSite): Promise<Synced>
   warnOfUnknownOptions(call: string, options: FindOptions): void
@@ -55,7 +55,7 @@ export interface ListsNode {
   warn(warning: WarningEvent): void
 }
 
-/** A program that asks again within this time polls, and will see the later items. */
+/** A program that repeats a query within this time is polling and will see later items, so it gets no warning. */
 const POLL_MS = 5_000
 
 /** The node internals that listsOf() needs. */
@@ -74,7 +74,7 @@ export class Lists {
   /** The lists that the program has asked for, each with a function that cancels the pending warning about its first snapshot. */
   readonly #asked = new Map<string, (() => void) | undefined>()
   #isPeeking = false
-  /** Whether the node has waited for all nodes, whatever their groups. */
+  /** Whether a sync() without a group filter has completed. */
   #hasSynced = false
 
   constructor(node: ListsNode) {

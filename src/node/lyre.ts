@@ -120,7 +120,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return this.#driver.headers
   }
 
-  /** An id that stays the same over all starts with the same `state` folder: 32 hexadecimal digits. Undefined without `state`, or a sibling's `identity`. */
+  /** A 32-digit hexadecimal id that is the same for all starts with one `state` folder, or one sibling `identity`. Else undefined. */
   get stableId(): string | undefined {
     return this.#node.identity?.id ?? this.#node.settings.headers[ID_HEADER]
   }
@@ -198,7 +198,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return this.#node.host
   }
 
-  /** Whether the node runs. It follows the last call of start() or stop() at once: after `stop(); start()` it is `starting`. */
+  /** Whether the node runs. The value reflects the last start() or stop() call at once: after `stop(); start()` it is `starting`. */
   get state(): 'stopped' | 'starting' | 'started' | 'stopping' {
     return this.#driver.state
   }
@@ -321,7 +321,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * Calls `round` now, and then every `ms` milliseconds, until `signal` is aborted or the node stops. Rounds never overlap, and
    * stop() lets the last one end before it closes libraries such as feeds. If a round throws, the node emits the warning
    * `round-failed`, and the next round comes as usual.
-   * @param options `name`: what its problems call the loop. Default: such as `every(5000)`.
+   * @param options `name`: the loop's name in problem reports. Default: a name such as `every(5000)`.
    * @returns a promise that resolves when the loop has ended, and never rejects.
    * @throws UsageError if an argument is wrong.
    */
@@ -391,7 +391,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   shout(group: string, content: Content): number {
     const frames = framesOf(content, this.#node.settings.limits)
-    // Invalid UTF-8 from a peer can decode to a name that is too long or empty, so that such a group has members.
+    // Check suspicious names even if the group has members: a peer's invalid UTF-8 can decode to a name that is too long or empty.
     if (group === '' || group?.length > TEXT_BYTES_MAX / 3) checkGroup(group)
     if (
       this.#node.rights.hasDevices &&
@@ -430,9 +430,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * The values of peers that this node has now: those of a key or of a pattern such as `room/*`, or all that it wants.
-   * A node takes part from its first call of set(),
-   * values(), want() or `on('value')`, and gets the values a moment later. Use findValues() to wait for them.
+   * The peers' values that this node has now: those of a key, of a pattern such as `room/*`, or all that it subscribes to. The node begins
+   * to exchange values at its first call of set(), values(), want() or `on('value')`, and they arrive a moment later. Use findValues() to
+   * wait for them.
    */
   values<Value = unknown>(key?: string): PeerValue<Value>[] {
     return this.#node.openLists().snapshot(this.#listOfValues<Value>(key))
@@ -463,7 +463,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /**
    * Asks peers for more values than the option `want` names. Their present values follow a moment later. Subscriptions add up, so a library
-   * can call this for its own keys, and takes nothing from the application.
+   * can call this for its own keys without affecting those of the application.
    * @param keys a key, a pattern such as `room/*` in which `*` stands for any text, or a list of these.
    * @returns a function that withdraws the subscription. Values that no other subscription matches are then gone for this node.
    * @throws UsageError if a key is wrong, or above 128 different subscriptions.
@@ -640,7 +640,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /**
    * Waits until this node has met all nodes that its peers know, and they have answered all that it has sent. After that, peers() and
    * shout() leave out only the nodes that the result names. A timeout is no error, because the result says who is missing.
-   * @param options `group`: only the members of this group matter. `name`: only the nodes with this name do.
+   * @param options `group`: wait only for the members of this group. `name`: wait only for nodes with this name.
    * @throws UsageError if an option is wrong, or if start() is not called within 10 seconds; TimeoutError if the node stops; the
    * signal's reason if it is aborted.
    */
@@ -676,7 +676,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     options: { readonly peer?: Uuid | Peer | undefined; readonly group?: string | undefined } = {},
   ): boolean {
     const { peer, group } = options ?? {}
-    // Loops call this for each message. A misspelt option can only matter if it leaves both unset.
+    // Loops call this for each message, so check for misspelt options only if neither `peer` nor `group` is set.
     if (peer === undefined && group === undefined)
       warnOfUnknownOptions(this, 'congested()', options, QUEUE_OPTIONS)
     return this.#isCongested(peer, group)
@@ -736,7 +736,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#driver.log.logText(level, text, fields)
   }
 
-  /** The highest level that is logged. You can change it at any time. Default: `off`. */
+  /** The least severe level that is logged. You can change it at any time. Default: `off`. */
   get logLevel(): LogLevel | 'off' {
     return this.#driver.log.level
   }
@@ -790,8 +790,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * The current counters, gauges and histograms of this node by name, as plain JSON. Histograms of single peers begin with the
-   * first call.
+   * The current counters, gauges and histograms of this node by name, as plain JSON. Per-peer histograms are only recorded from the first
+   * call on.
    */
   metrics(): Metrics {
     return withSources(this.#driver.metrics(), this.#node.metricSources)
@@ -804,7 +804,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 }
 
-/** Loops pass one object to both congested() and drained(). */
+/** The options that both congested() and drained() accept, because loops pass one object to both. */
 const QUEUE_OPTIONS = { peer: true, group: true, signal: true, timeoutMs: true }
 
 const UUID_DIGITS = 32

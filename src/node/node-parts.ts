@@ -64,7 +64,7 @@ export class NodeParts {
       isRevoked: (device) => membership.gate?.isRevoked(device) ?? false,
     })
     const list = [
-      // First, because the others use it.
+      // Membership comes first, because the other parts use it.
       membership,
       this.discoveries,
       identity,
@@ -79,7 +79,7 @@ export class NodeParts {
       new DeliveryProblems(problems, () => harmony.jams(), handlers.warn),
       missing,
       ...(node.deviceParts ?? []),
-      // These come after the state folder, because they need it from their start to their stop.
+      // These follow the state folder (`identity`), because they use it from their start to their stop.
       identity && new ExpectedPeers(identity, missing, handlers.clock),
       this.status,
       // Starts after discovery, because its record `start` says that others can find the node.

@@ -120,8 +120,8 @@ export interface LyreOptions {
    */
   readonly gossipConnect?: string | readonly string[] | undefined
   /**
-   * How long hubs remember a node that is gone, in milliseconds, 1,000 to 600,000. The node repeats its entry after
-   * each third of it. Default: 30,000.
+   * How long hubs remember a node that is gone, in milliseconds, 1,000 to 600,000. The node refreshes its entry three times within this
+   * period. Default: 30,000.
    */
   readonly gossipTtlMs?: number | undefined
   /** Silence after which a peer is evasive, in milliseconds, from 10. Default: 5,000. */
@@ -131,8 +131,8 @@ export interface LyreOptions {
    */
   readonly silentTimeoutMs?: number | undefined
   /**
-   * Silence after which a peer exits, in milliseconds, above silent. Default: 30,000. A shorter timeout notices a crash
-   * sooner, and mistakes a WiFi that drops out for one.
+   * Silence after which a peer exits, in milliseconds, above `silentTimeoutMs`. Default: 30,000. A shorter timeout notices a crash sooner,
+   * but may mistake a WiFi dropout for a crash.
    */
   readonly expiredTimeoutMs?: number | undefined
   /**
@@ -141,8 +141,8 @@ export interface LyreOptions {
    */
   readonly lonelyAfterMs?: number | undefined
   /**
-   * Whether content arrives as copies. Default: false: it arrives as views of what was read. Views cost nothing, and a
-   * small one keeps up to 128 KiB of memory. Choose copies if you keep many small messages.
+   * Whether message content arrives as copies. Default: false: it arrives as views of the receive buffer. Views cost nothing, but even a
+   * small one keeps up to 128 KiB of memory alive. Choose copies if you keep many small messages.
    */
   readonly copy?: boolean | undefined
   /**
@@ -155,14 +155,14 @@ export interface LyreOptions {
    */
   readonly log?: LogOptions | undefined
   /**
-   * Receives each message between the node and its peers, and what becomes of connections. The node waits for it, and
-   * it must not call the node. Default: none.
+   * Called for each message between the node and its peers, and for each change of a connection. The callback runs synchronously, and must
+   * not call the node. Default: none.
    */
   readonly wire?: ((event: WireEvent) => void) | undefined
   /**
-   * By group, which shout a slow peer misses when its mailbox is half full: `drop-newest` leaves out the new one,
-   * `drop-oldest` the oldest that waits. The peer stays. At most 1,024 groups. Default: none: a peer whose mailbox is
-   * full exits with cause `limit`.
+   * For each group, which shout to drop when a slow peer's mailbox is half full: `drop-newest` drops the new shout, `drop-oldest` the
+   * oldest queued one. The peer stays connected. At most 1,024 groups. Default: none: a peer whose mailbox is full exits with cause
+   * `limit`.
    */
   readonly overflow?: Readonly<Record<string, OverflowPolicy>> | undefined
   /** Limits on the resources that other nodes, or a slow application, can use up. */
@@ -174,13 +174,13 @@ export interface LyreOptions {
 /** The log options of a node. */
 export interface LogOptions {
   /**
-   * The highest level that is recorded: `error`, `warning`, `info`, `debug`, or `off`. `lyre.logLevel` changes it at
+   * The least severe level that is recorded: `error`, `warning`, `info`, `debug`, or `off`. `lyre.logLevel` changes it at
    * any time. Default: `off`, which costs nothing.
    */
   readonly level?: LogLevel | 'off' | undefined
   /**
-   * Whether records leave the process. At most four collectors get them. Default: true. With false, nothing is kept
-   * either; the channels of `node:diagnostics_channel` work anyway.
+   * Whether records are sent to collectors, of which at most four get them. Default: true. With false, no records are kept for later
+   * either, but the channels of `node:diagnostics_channel` still work.
    */
   readonly publish?: boolean | undefined
 }
@@ -199,12 +199,11 @@ export interface LyreLimits {
    * most groups is dropped.
    */
   readonly peerGroupsTotalMax: number
-  /**
-   * Connections that are being made at a time to new peers, and as many to known ones. Default: 32.
-   */
+  /** Concurrent connection attempts. The limit applies separately to new peers and to known ones. Default: 32. */
   readonly dialsMax: number
   /**
-   * Accepted connections that have not identified themselves yet. Default: 1,024. Beyond it, the address with the most of them loses one.
+   * Accepted connections that have not identified themselves yet. Default: 1,024. Beyond it, one connection from the address with the most
+   * of them is closed.
    */
   readonly arrivalsMax: number
   /**
@@ -225,16 +224,14 @@ export interface LyreLimits {
   readonly queueMessagesMax: number
   /**
    * Bytes of content that may wait for all peers together; a shout counts once. Default: 268,435,456 (256 MiB). Beyond
-   * it, the peer for which most waits exits with cause `limit`.
+   * it, the peer with the largest queue exits with cause `limit`.
    */
   readonly queueTotalBytesMax: number
   /**
    * Nodes that gossip remembers. Default: 4,096. Beyond it, the source that reported the most nodes loses the oldest.
    */
   readonly gossipTuplesMax: number
-  /**
-   * Connections to our gossip hub. Default: 1,024. Beyond it, the address with the most of them loses the oldest.
-   */
+  /** Connections to our gossip hub. Default: 1,024. Beyond it, the oldest connection from the address with the most of them is closed. */
   readonly gossipClientsMax: number
   /**
    * Bytes of messages that have not arrived completely, over all connections. Default: 268,435,456 (256 MiB). Beyond
@@ -245,7 +242,7 @@ export interface LyreLimits {
    * Log records that are kept for collectors that come later. Default: 4,096, at most 1,048,576.
    */
   readonly logRecordsMax: number
-  /** Bytes of these records. Default: 1,048,576 (1 MiB). */
+  /** Bytes of the log records that are kept for later collectors. Default: 1,048,576 (1 MiB). */
   readonly logBytesMax: number
   /**
    * Events that wait for the reader of one `events()`. Default: 10,000. Beyond it, events are dropped and counted.
@@ -254,8 +251,8 @@ export interface LyreLimits {
   /** Bytes of memory of these events, about, for each stream. Default: 33,554,432 (32 MiB). */
   readonly eventBytesMax: number
   /**
-   * Bytes of JSON in the arguments or the result of one call. Binary data in them does not count. The JSON may have one value for
-   * each 16 of these bytes. It also sets the limits of shared documents. Default: 16,777,216 (16 MiB, and 1,048,576 values).
+   * Bytes of JSON in the arguments or the result of one call, not counting binary data. The JSON may contain one value per 16 bytes of this
+   * limit. It also sets the limits of shared documents. Default: 16,777,216 (16 MiB, and 1,048,576 values).
    */
   readonly jsonBytesMax: number
 }

@@ -80,7 +80,7 @@ async function run(
       return signal
     },
   }
-  // Work such as saveFeed() runs until its signal is aborted, and the loop only starts it again after an error.
+  // A round such as saveFeed() is meant to run until its signal is aborted, so it is not stuck. The loop only restarts it after an error.
   const runsOn = (): boolean => hasTakenSignal && !hasSucceeded
   const stuck = new ResettableTimer(clock, () => {
     if (runsOn()) {

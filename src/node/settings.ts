@@ -88,7 +88,7 @@ export interface Settings {
   readonly evasiveTimeoutMs: number
   readonly silentTimeoutMs: number
   readonly expiredTimeoutMs: number
-  /** Infinity is never. */
+  /** Infinity turns the warning `nobody-heard` off. */
   readonly lonelyAfterMs: number
   readonly copy: boolean
   readonly trace: ((trace: Trace) => void) | undefined
@@ -98,13 +98,13 @@ export interface Settings {
   readonly limits: LyreLimits
 }
 
-/** As copyOptions(). @throws UsageError if an option is unknown. */
+/** Copies the options of a node with copyOptions(). @throws UsageError if an option is unknown. */
 export function copyNodeOptions(options: LyreOptions): LyreOptions {
   refuseUnknownOptions('a node', options, OPTIONS)
   return copyOptions(options, OPTIONS)
 }
 
-/** @param stableId of a sibling, which has no state folder. @throws UsageError if an option is wrong. */
+/** Validates options and adds defaults. @param stableId for a sibling, which has no state folder. @throws UsageError if one is wrong. */
 export function resolveOptions(given: LyreOptions, stableId?: string): Settings {
   const options = copyNodeOptions(given)
   const { mailboxPort = 0 } = options
@@ -261,7 +261,7 @@ function resolveHeaders(
   return Object.freeze(headers)
 }
 
-/** Headers that a node sets itself. */
+/** How many headers a node with a stable id adds itself. */
 const OWN_HEADERS = 2
 
 function resolveState(options: LyreOptions): Pick<Settings, 'state' | 'keepUuid' | 'remember'> {
@@ -418,7 +418,7 @@ export function checkLogLevel(level: LogLevel | 'off'): LogLevel | 'off' {
   throw new UsageError(`the log level has to be one of ${LEVELS.join(', ')}, not ${shown(level)}`)
 }
 
-/** The highest values of limits for which memory is allocated at the start. */
+/** Upper bounds for those limits whose memory is allocated up front. */
 const MOST: ReadonlyMap<string, number> = new Map([
   ['peerGroupsMax', LIMITS.peerGroupsMax],
   ['logRecordsMax', 1_048_576],

@@ -73,9 +73,9 @@ const OPTIONS: OptionNames<SiblingOptions> = {
 /** The running siblings of one node. */
 export class Siblings {
   readonly #parent: ParentNode
-  /** Each has a timer on its own clock, so that a sibling whose host sleeps dials nobody. */
+  /** The running siblings. Each has a redial timer on its own clock, so that it dials nobody while its host sleeps. */
   readonly #running = new Map<Uuid, { readonly node: SiblingNode; readonly timer: Timer }>()
-  /** Calls of the parent's stop() that have not ended. */
+  /** How many calls of the parent's stop() are still running. */
   #stopCount = 0
 
   constructor(parent: ParentNode) {

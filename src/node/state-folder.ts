@@ -31,11 +31,11 @@ const EXPECTED = 'lyre-expected.json'
 const LOG = 'lyre-log.json'
 const LOCK_TOPIC = 'lock'
 const PEERS_MAX = 64
-/** Many peers often enter at once, so the file is written once for all of them. */
+/** The delay before the remembered peers are saved, so that one write covers the many peers that often enter at once. */
 const WRITE_AFTER_MS = 5_000
 const RETRY_MS = 30_000
 const PROBLEMS_MAX = 16
-/** The path is right, but the disk is read-only, full or worn out, or the folder belongs to another user. */
+/** Error codes that mean that the path is right, but the disk is read-only, full or worn out, or another user owns the folder. */
 const REFUSALS: readonly unknown[] = [
   'EROFS',
   'ENOSPC',
@@ -138,7 +138,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     this.#nodeProblems = nodeProblems
   }
 
-  /** The losses that an earlier start has saved. */
+  /** The problems about lost data that an earlier start has saved. */
   get losses(): SavedLosses | undefined {
     const saved = this.#readOptional(LOSSES, asLosses)
     return saved?.losses.length ? saved : undefined
@@ -204,8 +204,8 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     }
     this.#isStarted = true
     this.#checkAt = -NEVER
-    // Another node may have used the folder since it was read. Starts that were not saved do not count: the next process would
-    // seem to be older than this one (harmony.md 9.1).
+    // Reread the count, because another node may have used the folder meanwhile. Count only saved starts, or the next process would seem to
+    // be older than this one (harmony.md 9.1).
     const count = Math.max(this.#readOptional(STARTS, asCount) ?? 0, this.#savedCount) + 1
     this.#incarnation = count
     if (this.#save(STARTS, fileOf('starts', { count, epoch: this.epoch }))) this.#savedCount = count
@@ -263,7 +263,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     return isDue ? 0 : Math.min(this.#writeAt, this.#retryAt)
   }
 
-  /** Warns once after each start. */
+  /** Raises `state-unwritten` after a failed write. The warning is emitted only once per start. */
   report(now: number): void {
     if (!this.#failure) return
     const identity = this.#unsaved ? 'an identity that is not saved' : 'the identity that it has'
@@ -377,7 +377,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
         return
       }
     } catch {
-      // The next write reports a disk that fails.
+      // Ignore read errors: if the disk is failing, the next write reports it.
       return
     }
     const text = `${this.#path} has lost the identity of this node, so it was moved or emptied: stop the node and put the folder back, or restart it with a new identity`
@@ -436,7 +436,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     if ([...this.#unwritten].every(([name, text]) => this.#save(name, text))) this.#recover()
   }
 
-  /** Ends the problem. */
+  /** Clears the write failure and its problem, and stops retrying. */
   #recover(): void {
     this.#failure = undefined
     this.#retryAt = NEVER

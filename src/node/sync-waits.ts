@@ -54,7 +54,7 @@ export async function awaitSync(
   return waiters.wait({ ...limits, timeoutMs: NEVER }, { poll, late: () => '', ended })
 }
 
-/** How long a wait for peers waits for start(). */
+/** How long calls such as waitForPeers() wait for the program to call start(). */
 const START_WAIT_MS = 10_000
 
 /**

@@ -25,11 +25,11 @@ import {
 } from './values/key-schemas.ts'
 import type { ValueOptions } from './values/values.ts'
 
-/** A valid value of a peer. A comparison of `key` narrows the type of `value`. */
+/** A peer's value that passed its validator. Checking `key` narrows the type of `value`. */
 export type TypedValue<Keys, Pattern = '*'> = Omit<PeerValue, 'key' | 'value'> &
   KeyedValue<Keys, PatternsAt<Keys, Pattern>>
 
-/** A valid value of a peer changed. A comparison of `key` narrows the types of `value` and `previous`. */
+/** A change of a peer's validated value. Checking `key` narrows the types of `value` and `previous`. */
 export type TypedValueEvent<Keys> = {
   [Name in NamesOf<Keys>]: Omit<ValueEvent, 'key' | 'value' | 'previous'> & {
     readonly key: KeysMatching<Name>
@@ -84,7 +84,7 @@ type Listener = (event: ValueEvent) => void
 class ValidatedValues {
   readonly #lyre: Lyre
   readonly #validators: KeyValidators
-  /** For each handler of the program, the one that the node calls. */
+  /** Maps each handler of the program to the wrapper that is registered on the node. */
   readonly #listeners = new WeakMap<Listener, Listener>()
 
   constructor(lyre: Lyre, validators: KeyValidators) {
@@ -142,7 +142,7 @@ class ValidatedValues {
     return this
   }
 
-  /** False for a pattern. @throws UsageError if it is a key without a validator. */
+  /** Whether this is a single key rather than a pattern. @throws UsageError if it is a key without a validator. */
   #isKey(pattern: string): boolean {
     if (typeof pattern === 'string' && pattern.includes('*')) return false
     this.#validators.checkKey(pattern)
@@ -165,7 +165,7 @@ function asReceived(value: unknown): unknown {
   try {
     return decodeValue(encodeValueOrThrow(value))
   } catch {
-    // set() of the node says what is wrong with it.
+    // The value cannot be encoded. Pass it on unchanged, so that the node's set() reports why.
     return value
   }
 }

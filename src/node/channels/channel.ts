@@ -25,7 +25,7 @@ export interface ChannelEvents {
   message: (event: ChannelMessage) => void
 }
 
-/** An AbortSignal, or anything else that says whether a message is still wanted. */
+/** An AbortSignal, or any object whose `aborted` flag cancels a queued message. */
 export interface Withdrawal {
   readonly aborted: boolean
 }

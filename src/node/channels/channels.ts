@@ -31,7 +31,7 @@ export interface ChannelsNode {
   surface(error: unknown): void
 }
 
-/** Aborted if one of two is. */
+/** Combines two abort flags: aborted if either is. */
 class EitherWithdrawal implements Withdrawal {
   readonly #one: Withdrawal
   readonly #other: Withdrawal
@@ -52,8 +52,8 @@ export class Channels {
   readonly #channels = new Map<string, Channel>()
   readonly #book: ChannelBook
   /**
-   * One abort flag per peer, which cancels its queued messages when it exits. They would otherwise be delivered when it returns, and it
-   * would take them for application messages, because it is no longer in the channel.
+   * One abort flag per peer, which cancels the messages queued for the peer when it exits. Otherwise a peer that returns would get them
+   * while it is no longer in the channel, and mistake them for application messages.
    */
   readonly #sessions = new Map<Uuid, { aborted: boolean }>()
   /** The peer of the event that is being handled. It may have exited already. */
@@ -122,19 +122,19 @@ export class Channels {
     this.#node.whisper(uuid, [prefix, message], this.#sessionWith(uuid))
   }
 
-  /** Whether a peer that answers is in the group of an open channel, and has not opened the channel to this node yet. */
+  /** Whether a responsive peer has joined the group of this open channel, but has not opened the channel to this node yet. */
   awaitsOpening(name: string): boolean {
     const isAwaited = ({ uuid, state }: Peer) =>
       state === 'entered' && !this.#book.isMember(name, uuid)
     return this.#channels.has(name) && this.#node.members(groupOfChannel(name)).some(isAwaited)
   }
 
-  /** The frames for a whisper of the application itself. */
+  /** Escapes an application whisper that the peer would otherwise mistake for a channel message. */
   wrap(uuid: Uuid, frames: Frames): Frames {
     return this.#book.wrap(uuid, frames)
   }
 
-  /** @returns the event for the application, or undefined if it belongs to a channel. */
+  /** Consumes the events that belong to a channel. @returns the event for the application, or undefined if it was consumed. */
   take(event: LyreEvent): LyreEvent | undefined {
     if (!('peer' in event)) return event
     const { peer } = event

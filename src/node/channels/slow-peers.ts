@@ -39,7 +39,7 @@ export class SlowPeers {
 
   /** Resolves when no peer is awaited. */
   async allFree(): Promise<void> {
-    // The loop also gets the waits that begin meanwhile.
+    // Iterating over the live map also covers waits that begin during the loop.
     for (const wait of this.#waits.values()) await wait
   }
 }

@@ -140,7 +140,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
     this.#session?.receiver.setLevel(level)
   }
 
-  /** Whether your program saves the records. Set it to false while it cannot. When it is true again, nodes send all that they still have once more. */
+  /** Whether your program saves the records. Set it to false while it cannot. Back at true, nodes resend all that they still have. */
   get keeps(): boolean {
     return this.#keeps
   }
@@ -193,7 +193,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
     return this.#session?.receiver.diagnostics() ?? null
   }
 
-  /** Stops a node that still waits for its interface, because stop() would otherwise wait for it too. */
+  /** Stops the collector's node at once, because stop() would otherwise block while the node waits for its interface. */
   #stopNode(): void {
     this.#session?.lyre.stop().catch(() => {})
   }
@@ -249,7 +249,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
       const isLocal = best !== undefined && chosen.every(({ loopback }) => loopback)
       return { address: isLocal ? best.address : ANY, port: 0 }
     } catch (error) {
-      // The interface that the node waits for may have any address.
+      // The interface is not up yet, so its address is unknown: listen on all addresses, unless only loopback is wanted.
       const isAwaited = awaitInterface || isOffline(listed, interfaces)
       if (!isAwaited || !(error instanceof UsageError)) throw error
       const isLocal = interfaces.length > 0 && interfaces.every((name) => name === LOOPBACK)

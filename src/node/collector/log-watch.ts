@@ -32,7 +32,7 @@ export class LogWatch extends EventEmitter<LogWatchEvents> {
     const timer = host.clock.timer(() => receiver.handleTimeout(host.clock.now()))
     const receiver: LogReceiver = new LogReceiver(
       host,
-      // It has no port of its own.
+      // A watch listens on no port of its own, so it accepts no connections.
       { level, holdMs: HOLD_MS, connectionsMax: 0, membership: new Membership(host, undefined) },
       {
         event: (collected) => {
@@ -55,7 +55,7 @@ export class LogWatch extends EventEmitter<LogWatchEvents> {
     return this.#receiver.diagnostics().connections
   }
 
-  /** Emits the records that it still holds. It is idempotent. */
+  /** Stops watching, and emits the records that are still held back. It is idempotent. */
   close(): void {
     void this.#receiver.stop()
     this.#timer.set(NEVER)

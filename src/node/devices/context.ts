@@ -6,7 +6,7 @@ import type { Host } from '../../host/host.ts'
 import type { Channel } from '../channels/channel.ts'
 import type { DeviceGate } from './device-gate.ts'
 
-/** What these parts need beside the public API of their node. */
+/** What the device-key parts need from their node, besides its public API. */
 export interface DeviceContext {
   readonly host: Host
   readonly gate: DeviceGate
@@ -16,7 +16,7 @@ export interface DeviceContext {
   /** Opens a channel without joining its group. */
   openChannel(name: string): Channel
   send(to: Uuid, channel: string, message: Uint8Array): void
-  /** Applies the list to the peers. */
+  /** Checks the current peers against the device list again. */
   reconsider(): void
   /** Notifies a simulation that a promise may have been settled. */
   woke(): void

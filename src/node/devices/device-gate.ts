@@ -29,13 +29,13 @@ import { OwnDevice } from './own-device.ts'
 /** The rule of all refusals by the list. */
 const GATE_RULE = 'device.md 6.1'
 
-/** For each lent copy of the network key: its device, and what the borrowing node is a proxy for. */
+/** For each lent copy of the network key: the lender's device, and what the borrowing node is a proxy for. */
 const loans = new WeakMap<
   NetworkKey,
   { readonly device: OwnDevice; readonly via?: Via | undefined }
 >()
 
-/** A key whose nodes are a certain device, whatever their files say. */
+/** Returns a copy of the network key whose nodes act as `device`, regardless of the device key on their disk. */
 export function keyOfDevice(key: NetworkKey, device: OwnDevice): NetworkKey {
   const copy = copyOfKey(key)
   loans.set(copy, { device })
@@ -73,7 +73,7 @@ export class DeviceGate implements Gate {
   readonly holder: NonNullable<KeyHolder>
   /** The folder of the list in the state folder. */
   readonly stateFolder: ListFolder | undefined
-  /** Called at the end of each handshake with the other side. It must not call the node at once. */
+  /** Called at the end of each handshake with the other side's claim. It must not call the node synchronously. */
   onMet: (claim: Claim | undefined) => void = () => {}
   readonly #host: Host
   #salt: Uint8Array = new Uint8Array(SALT_BYTES)
@@ -100,7 +100,7 @@ export class DeviceGate implements Gate {
     return this.standing.deviceOf(this.holder)
   }
 
-  /** The same for all nodes of this machine until it boots again. */
+  /** The boot id, which all nodes of this machine share until it reboots. */
   get boot(): string {
     return toHex(this.#bootBytes())
   }
@@ -206,7 +206,7 @@ export class DeviceGate implements Gate {
     this.onMet(claim)
   }
 
-  /** A refused machine also refuses, so that both sides of a handshake come to the same result. */
+  /** Whether the list admits both `holder` and this machine. Checking both makes the two sides of a handshake agree. */
   #admits(holder: KeyHolder): boolean {
     if (holder?.id !== this.holder.id && this.device.doubt !== undefined) return false
     return this.standing.admits(holder) && this.standing.admits(this.holder)
@@ -243,7 +243,7 @@ class Pass {
     )
   }
 
-  /** @returns false if the other side is refused. */
+  /** Grants the pass if the list permits the other side's claim. @returns false if the other side is refused. */
   issue(claim: Claim | undefined): boolean {
     if (!this.#permits(claim)) return false
     this.#claim = claim

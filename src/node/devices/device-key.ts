@@ -25,7 +25,7 @@ export function devicePathOf(networkKeyPath: string): string {
   return `${networkKeyPath}.device`
 }
 
-/** The same, unless the network key is a link, and only its target has a device key beside it. */
+/** Like devicePathOf(), but follows a symlinked network key if only its target has a device key beside it. */
 export function findDevicePath(storage: Storage, networkKeyPath: string): string {
   const beside = devicePathOf(networkKeyPath)
   const { folder, name } = placeOf(storage, networkKeyPath)
@@ -50,8 +50,8 @@ export function readDeviceKey(storage: Storage, path: string): DeviceKey | undef
 }
 
 /**
- * Returns when the key is on the disk.
- * @param networkKeyPath a new file gets the owner, group and mode of this one, because the same services need both.
+ * Saves a device key, and returns once it is on the disk.
+ * @param networkKeyPath a new file copies the owner, group and mode of the network key, because the same services read both.
  * @throws UsageError if it cannot be written.
  */
 export function writeDeviceKey(
@@ -79,7 +79,7 @@ export function signaturesOf({ publicKeyOf, sign, verify }: Ciphers): Signatures
   throw new UsageError('a device key needs a host whose ciphers have publicKeyOf, sign and verify')
 }
 
-/** None if the text is no JSON. Editors add a byte order mark, and PowerShell writes UTF-16. */
+/** Parses a JSON object; empty if the text is not JSON. Tolerates the byte order mark of editors and the UTF-16 of PowerShell. */
 export function fieldsOfJson(text: string): Record<string, unknown> {
   try {
     return Object(JSON.parse(text.replace(/^[\ufeff\ufffd]+|\0/g, '')))

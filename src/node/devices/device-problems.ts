@@ -28,7 +28,7 @@ export class DeviceProblems implements NodePart {
   readonly #gate: DeviceGate
   readonly #warnings: Warnings
   readonly #keyOnly: KeyOnlyNodes
-  /** The name that libraries and the program have read. */
+  /** The node's name at its creation, which libraries and the program may still be using. */
   readonly #firstName: string
   #checkAt = NEVER
   /** The devices whose peers had different boot ids at the last check. */
@@ -145,7 +145,7 @@ export class DeviceProblems implements NodePart {
     if (!standing.admits(holder)) return
     const revoked = claim && standing.revoked.get(claim.id)
     if (revoked === undefined) {
-      // The end of a refused connection, which has its address, comes right after this.
+      // The refused address is only reported when the connection closes, right after this call, so that complaint is deferred.
       this.#refusedAddress = undefined
       const complain = (): unknown =>
         Rights.of(this.#lyre).refusal({ device: claim, address: this.#refusedAddress }, 'join', '')

@@ -19,7 +19,7 @@ export class KeyOnlyNodes {
   readonly #lyre: PublicNode
   readonly #gate: DeviceGate
   readonly #warnings: Warnings
-  /** When each has left, by labelOf(). Undefined while it is here. */
+  /** When each key-only node left, keyed by labelOf(). Undefined while the node is present. */
   readonly #leftAt = new RecentMap<string, number | undefined>(NODES_MAX)
 
   constructor(lyre: PublicNode, gate: DeviceGate) {
@@ -40,7 +40,7 @@ export class KeyOnlyNodes {
     if (isPaired) Rights.of(this.#lyre).forgetKeyOnly()
   }
 
-  /** Reports the nodes that have left. The command sees the present ones itself. */
+  /** Reports the key-only nodes that have left. `lyre devices enforce` sees the present ones itself. */
   report(): void {
     const { standing } = this.#gate
     const now = this.#lyre.clock.now()
@@ -71,7 +71,7 @@ export class KeyOnlyNodes {
     this.#warnings.end('would-refuse')
   }
 
-  /** @returns whether a node has come back with a device key. Programs on this machine can have different keys. */
+  /** Forgets a node that is back with a device key. @returns whether it was known. Programs on this machine can have different keys. */
   #handlePaired(peer: Peer): boolean {
     const host = hostOf(peer.endpoint)
     const labels = [isNameless(peer) ? [] : peer.name, isLoopback(host) ? [] : labelAt(host)].flat()

@@ -1,4 +1,4 @@
-// The changes that an owner makes to the list of devices. Each is on the disk before it counts.
+// The changes that an owner makes to the list of devices. Each change is saved to disk before it takes effect.
 // Spec: device.md 3.
 
 import { VIAS } from '../../../protocol/devices/device.ts'
@@ -37,7 +37,7 @@ export type Description = Pick<Grant, 'name' | 'roles' | 'nodes' | 'invitation'>
 /** A single item, or an array. */
 export type Some<Item> = Item | readonly Item[]
 
-/** No grant gives these roles, and no device has these names. */
+/** Reserved words, which can be neither granted as roles nor used as device names. */
 const BUILT_IN: readonly string[] = [OWNER, EVERYONE, KEY_ONLY, ...VIAS]
 const WORD = /^[\p{L}\p{N}][\p{L}\p{M}\p{N}_.@-]{0,62}$/u
 
@@ -45,7 +45,7 @@ const WORD = /^[\p{L}\p{N}][\p{L}\p{M}\p{N}_.@-]{0,62}$/u
 export class ListEditor {
   readonly #device: OwnDevice
 
-  /** @param device has to be prepared. */
+  /** @param device its prepare() must have been called. */
   constructor(device: OwnDevice) {
     this.#device = device
   }
@@ -57,7 +57,7 @@ export class ListEditor {
     return this.#device.list.standing
   }
 
-  /** On an owner, signs the merges of concurrent changes. Until that succeeds, only their intersection holds. */
+  /** On an owner, signs entries that merge concurrent changes. Until then, only what all of those changes allow is in effect. */
   merge(): void {
     const { list, id, doubt } = this.#device
     if (doubt !== undefined || !list.standing.devices.get(id)?.isOwner) return
@@ -65,7 +65,7 @@ export class ListEditor {
       try {
         this.#sign(merge)
       } catch (error) {
-        // The next change on this machine reports a disk or a limit that is in the way.
+        // Ignore a disk error or an exceeded limit here: the next change on this machine reports it.
         if (!(error instanceof UsageError)) throw error
       }
     }
@@ -116,14 +116,14 @@ export class ListEditor {
     return [...this.#device.list.standing.devices.values()].some((device) => device.name === name)
   }
 
-  /** Whether a device has or had this name, or may give it to a node. A machine must not choose such a name for itself. */
+  /** Whether this is a device's present or former name, or a node name granted to a device. A machine must not choose it for itself. */
   isUsed(name: string): boolean {
     const { devices, revoked } = this.#device.list.standing
     const isNode = [...devices.values()].some(({ nodes }) => nodes.includes(name))
     return isNode || this.isTaken(name) || [...revoked.values()].includes(name)
   }
 
-  /** Also signs for a device that another owner has revoked, because a recovery can void that owner's revocation. */
+  /** Revokes a device, even if another owner already has, because a recovery can void that owner's revocation. */
   revoke(word: string): void {
     const { revoked } = this.standing
     const earlier = this.isTaken(word)
@@ -155,7 +155,7 @@ export class ListEditor {
     this.#sign({ type: 'role', name: role, rules: [...rules, ...fresh], replaces: heads })
   }
 
-  /** Removes rules, and all that they include. @throws UsageError if a wider rule would still allow one, or one never existed. */
+  /** Removes rules and those that they cover. @throws UsageError if a wider rule would still allow the same, or a rule never existed. */
   disallow(role: string, rights: Some<Right>, patterns: Some<string>): void {
     const removed = checkRules(role, rights, patterns)
     const { rules = [], heads = [], isContested } = this.standing.roles.get(role) ?? {}

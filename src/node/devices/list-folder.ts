@@ -20,9 +20,9 @@ const ENDINGS = ['.entries', '.copy']
 const STEM_DIGITS = 32
 /** The files are world-readable, because services have to read what root has written. */
 const PUBLIC = { isPublic: true }
-/** As base64, a file stays below the 1 MiB that a folder reads. */
+/** The most entry bytes in one file, so that its base64 stays below the 1 MiB read limit of a folder. */
 const FILE_BYTES_MAX = 600_000
-/** A change that needs several files is written in this order, so that a power cut never leaves more rights than before or after. */
+/** The write order of entry types if a change needs several files. A power cut then never leaves more rights than the old or new list. */
 const ORDER = ['enforce', 'revoke', 'unknown', 'role', 'grant', 'base']
 
 /** Whether a folder has files of a list. */
@@ -34,7 +34,7 @@ export function hasListFiles({ storage }: Pick<Host, 'storage'>, path: string): 
   }
 }
 
-/** The entries of two twins. `stem` is their name without its ending. */
+/** The entries of one file and its twin. `stem` is the file name without its extension. */
 interface Change {
   readonly stem: string
   readonly entries: readonly Entry[]
@@ -45,16 +45,16 @@ export class ListFolder {
   readonly path: string
   /** The paths of the files that were damaged at the last read, and have no whole twin. */
   readonly damaged = new Set<string>()
-  /** Whether a file has a base, without which there is no list. */
+  /** Whether any file contains a `base` entry, without which there is no list. */
   hasBase = false
   readonly #machine: ListMachine
   readonly #list: DeviceList
   readonly #folder: Folder
-  /** What was read or written, by stem. */
+  /** The changes that were read or written, by file stem. */
   readonly #changes = new Map<string, Change>()
-  /** The names of the files of these changes that are missing or damaged. */
+  /** The names of the missing or damaged files of known changes, for save() to write again. */
   readonly #missing = new Set<string>()
-  /** The ids of their entries. */
+  /** The ids of all entries in `#changes`. */
   readonly #ids = new Set<string>()
 
   constructor(machine: ListMachine, list: DeviceList, path: string) {
@@ -91,7 +91,7 @@ export class ListFolder {
       try {
         this.#folder.write(twin, text, PUBLIC)
       } catch {
-        // The change counts already, and save() tries again.
+        // The first file already makes the change durable, and save() retries the twin.
         this.#missing.add(twin)
       }
     }
@@ -107,7 +107,7 @@ export class ListFolder {
       this.#missing.add(twin)
     }
     for (const name of [...this.#missing]) {
-      // One twin is enough for a folder that is full or read-only.
+      // Ignore failures: one of the two files is enough if the folder is full or read-only.
       await this.#writeSoon(name, this.#changes.get(stemOf(name)) as Change).then(
         () => this.#missing.delete(name),
         () => {},
@@ -163,7 +163,7 @@ export class ListFolder {
     return []
   }
 
-  /** @returns undefined if it is absent, or of another network. */
+  /** @returns undefined if the file is absent, or belongs to another network. */
   #readFile(name: string): Entry[] | 'damaged' | undefined {
     const text = this.#folder.read(name)?.replaceAll('\r', '')
     if (text === undefined) return undefined

@@ -13,13 +13,13 @@ import type { DeviceGate } from './device-gate.ts'
 import type { ListFolder } from './list-folder.ts'
 
 const RETRY_MS = 30_000
-/** A watch of a folder can miss changes. */
+/** How often to reread the folders, because a file system watch can miss changes. */
 const READ_MS = 30_000
 
 /** Keeps the disk of one node up to date. */
 export class ListSaver implements NodePart {
   readonly #gate: DeviceGate
-  /** None for a tab or a proxy, because its parent saves the list. */
+  /** The folders to save the list in. Empty for a tab or a proxy, whose parent node saves it. */
   readonly #folders: readonly ListFolder[]
   readonly #warnings: Warnings
   readonly #retry: ResettableTimer
@@ -33,7 +33,7 @@ export class ListSaver implements NodePart {
   #unwatch: (() => void) | undefined
   #readAt = 0
 
-  /** @param settled called when the list was saved, or that has failed. */
+  /** @param settled called after each attempt to save the list, whether or not it succeeded. */
   constructor(lyre: PublicNode, { host, gate }: DeviceContext, settled: () => void) {
     this.#gate = gate
     this.#host = host
@@ -80,11 +80,11 @@ export class ListSaver implements NodePart {
         this.#read(),
       )
     } catch {
-      // The folder may not exist yet, or the system has no more watches. The regular reads go on.
+      // The folder may not exist yet, or the system is out of watches. The periodic reads still find changes.
     }
   }
 
-  /** Another program of this machine may have peers that this node never meets. */
+  /** Reads what other programs of this machine have saved, because they may have peers that this node never meets. */
   #read(): void {
     try {
       this.#gate.device.refresh(this.#folders)
@@ -129,7 +129,7 @@ export class ListSaver implements NodePart {
     this.#settled()
   }
 
-  /** @returns why it has failed. */
+  /** Saves the list in one folder. @returns the error message, or undefined on success. */
   async #saveIn(folder: ListFolder): Promise<string | undefined> {
     try {
       this.#gate.device.refresh([folder])

@@ -23,7 +23,7 @@ const PEERS_PER_SECOND = 10
 const SECOND_MS = 1_000
 const FORMER_HASHES_MAX = 64
 
-/** The list of one node among its peers. */
+/** Keeps the device list of one node in sync with the lists of its peers. */
 export class ListSpreader implements NodePart {
   /** The last report of each present peer. */
   readonly reports = new Map<Uuid, ListReport>()
@@ -36,7 +36,7 @@ export class ListSpreader implements NodePart {
   readonly #unnotified = new Set<Uuid>()
   /** The peers that want to know when we have saved the list. */
   readonly #askers = new Set<Uuid>()
-  /** Our earlier hashes. A peer with one of these has nothing new. */
+  /** The earlier hashes of our list. A peer that reports one of them has no entries that we lack. */
   readonly #formerHashes = new RecentMap<string, true>(FORMER_HASHES_MAX)
   readonly #listeners = new Set<() => void>()
   readonly #timer: ResettableTimer
@@ -123,7 +123,7 @@ export class ListSpreader implements NodePart {
     if (this.#unnotified.size > 0) this.#timer.within(this.#secondEndsAt - now)
   }
 
-  /** The answer waits until it can say whether the list of the asker is on the disk. */
+  /** Sends our hash to a peer that asked for it, but only once its entries are pulled and the attempt to save them is over. */
   #answer(uuid: Uuid): void {
     if (this.#exchanges.get(uuid)?.isPulling || !this.#saver.isSettled) return
     this.#askers.delete(uuid)

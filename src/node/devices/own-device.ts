@@ -25,7 +25,7 @@ export class OwnDevice {
   readonly #machine: ListMachine
   /** The folder beside the key, and those in the state folders of nodes. */
   readonly #folders: ListFolder[]
-  /** The other devices whose lists were merged into this one. An owner or a majority ends the `doubt`. */
+  /** The other devices whose lists were merged into ours. `doubt` ends once they include an owner or form a majority. */
   readonly #witnesses = new Set<string>()
   #isVouchedFor = false
 
@@ -94,7 +94,7 @@ export class OwnDevice {
     return `${this.folder.path} has no list of devices, ${wait}, or pair this machine again`
   }
 
-  /** Records that this list was merged with that of a machine whose own list is not in doubt. */
+  /** Records that our list was merged with the list of device `id`, which is not in doubt itself. */
   handleCompared(id: string): void {
     const { devices } = this.list.standing
     if (this.#isVouchedFor || id === this.id || !devices.has(id)) return
@@ -115,13 +115,13 @@ export class OwnDevice {
   addFolder(path: string): ListFolder {
     const folder = new ListFolder(this.#machine, this.list, path)
     this.#folders.push(folder)
-    // One folder may have entries that count only with the base in the other.
+    // Read both folders together, because entries in one may only be valid with the `base` entry in the other.
     const beside = new ListFolder(this.#machine, this.list, this.folder.path)
     this.list.add([...beside.read(), ...folder.read()])
     return folder
   }
 
-  /** A method, so that the secret shows in no log of this object. */
+  /** The key pair. This is a method, so that logging the object does not print the secret key. */
   pair(): SigningPair {
     return this.#pair
   }

@@ -17,7 +17,7 @@ import { LOSS_MS } from '../reporting/problems.ts'
 import { type WarningNode, Warnings } from '../reporting/warnings.ts'
 import type { DeviceGate } from './device-gate.ts'
 
-/** A peer, the node itself, or a signer. Only `id` and `via` of the device count, so an old snapshot gets the present rights. */
+/** A peer, the node itself, or a signer. Rights are looked up by the device's `id` and `via`, so an old snapshot gets current rights. */
 export interface Actor {
   readonly device?: KeyHolder
   /** The address of a machine that may not join, and so has no name. */
@@ -38,13 +38,13 @@ interface Complaint {
   readonly name: string
   readonly code: 'forbidden' | 'would-refuse'
   readonly text: string
-  /** Until then, repetitions cost no warning. */
+  /** Until this time, the same refusal causes no further warning. */
   readonly quietUntil: number
 }
 
 const COMPLAINTS_MAX = 256
 const QUIET_MS = 10_000
-/** For how long a refusal is a problem. What would be refused stays for a day, so that `lyre devices enforce` can list it. */
+/** How long a refusal stays listed as a problem. `would-refuse` stays for a day, so that `lyre devices enforce` can list it. */
 const LASTS_MS = { forbidden: 60_000, 'would-refuse': LOSS_MS }
 
 /** The internal interface of a node that `Rights.of()` uses. */
@@ -75,7 +75,7 @@ export class Rights {
     this.#woke = woke
   }
 
-  /** Whether missing rights are refused, and names are verified. Once it is true, it stays so. */
+  /** Whether the device list is enforced: actions without the right are refused, and names are verified. It never turns false again. */
   get isEnforced(): boolean {
     return this.#gate?.standing.isEnforced ?? false
   }
@@ -101,7 +101,7 @@ export class Rights {
     return this.#gate?.standing.formers ?? new Map()
   }
 
-  /** Whether a node with this name was on a revoked device. The device that has taken over its name does not count, but others that share it do. */
+  /** Whether a node name belonged to the revoked device `former`, and no listed device other than its replacement has that name too. */
   wasOf(former: Former, name: string): boolean {
     const isOf = (device: Pick<Former, 'name' | 'nodes'>): boolean =>
       name.split('/', 1)[0] === device.name || device.nodes.includes(name)
@@ -111,7 +111,7 @@ export class Rights {
     return isOf(former) && listed.every((device) => !isOf(device) || isSuccessor(device))
   }
 
-  /** Whether an actor may do something. Until the list is enforced, all may that are not revoked. It never warns. */
+  /** Whether an actor has a right. Until the list is enforced, every actor that is not revoked has all rights. It never warns. */
   allows({ device }: Actor, right: Right, name: string): boolean {
     const standing = this.#gate?.standing
     if (standing === undefined) return true
@@ -124,9 +124,9 @@ export class Rights {
   }
 
   /**
-   * Like allows(), for something that an actor tries. A missing right is the warning and the problem `forbidden`, or `would-refuse` until
-   * the list is enforced.
-   * @returns undefined if it may; otherwise a text that names the missing rule, and the command that adds it.
+   * Like allows(), but for an actual attempt: a missing right raises the warning and problem `forbidden`, or `would-refuse` until the list
+   * is enforced.
+   * @returns undefined if the action is allowed; otherwise a text that names the missing rule, and the command that adds it.
    */
   refusal(actor: Actor, right: Right, name: string): string | undefined {
     const standing = this.#gate?.standing
@@ -153,11 +153,11 @@ export class Rights {
     return !this.isEnforced || (device?.via === undefined && device?.roles.includes(OWNER) === true)
   }
 
-  /** Whether a stable id stands for the peers that claim it. With an enforced list, they have to be on one device. */
+  /** Whether a stable id can be trusted to identify the peers that claim it. With an enforced list, they must all be on one device. */
   trustsId(id: string, claimants: readonly Actor[]): boolean {
     if (!this.isEnforced) return true
     const holders = new Set(claimants.map(({ device }) => `${device?.id} ${device?.via}`))
-    // Callers take one word for a name, a uuid or an id, so an id must not look like the other two.
+    // Callers accept a name, a uuid or a stable id in the same argument, so an id must not look like a name or a device's uuid.
     return isUuid(id) && !isDeviceUuid(id) && holders.size <= 1
   }
 
@@ -166,7 +166,7 @@ export class Rights {
     return this.#gate?.standing.deviceOf(device)
   }
 
-  /** The name that the list gives to a node of an actor that calls itself `name`. It is `name` if the actor may use that. */
+  /** The name under which peers see an actor's node that calls itself `name`. Unchanged if the list lets the actor use that name. */
   nameOf({ device }: Actor, name: string): string {
     const standing = this.#gate?.standing
     return standing?.isEnforced ? standing.nameOf(device, name) : name
@@ -190,14 +190,14 @@ export class Rights {
     return this.#gate?.via === undefined ? this.signAsHolder(label, data) : undefined
   }
 
-  /** Also signs for a tab or a proxy. So `data` has to cover the `via` of `holder`, and receivers have to check the rights with it. */
+  /** Like sign(), but also for a tab or a proxy. `data` must therefore include `holder.via`, and receivers must check rights with it. */
   signAsHolder(label: string, data: Uint8Array): Signed | undefined {
     if (this.#gate === undefined) return undefined
     const { device } = this.#gate
     return { signer: device.id, signature: toHex(device.notary.sign(device.pair(), label, data)) }
   }
 
-  /** Checks the result of sign(), which may come from anybody. @returns the signer, whatever its rights are; undefined if it is wrong. */
+  /** Verifies an untrusted result of sign(). @returns the signer, whatever its rights are; undefined if the signature is invalid. */
   signerOf(label: string, data: Uint8Array, { signer, signature }: Signed): Actor | undefined {
     const isWellFormed = /^[\da-f]{64}$/.test(signer) && /^[\da-f]{128}$/.test(signature)
     const isGenuine =
@@ -216,7 +216,7 @@ export class Rights {
     }
   }
 
-  /** All nodes that had no device key have one now, so nothing of such nodes would be refused. */
+  /** Ends the `would-refuse` problems about nodes without a device key. Call it once all of them have got a key. */
   forgetKeyOnly(): void {
     for (const [topic, { holder, code }] of this.#complaints ?? []) {
       if (code === 'would-refuse' && this.#gate?.standing.deviceOf(holder) === undefined)

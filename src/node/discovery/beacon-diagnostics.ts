@@ -50,7 +50,7 @@ export interface SendFailure {
   readonly count: number
   /** The last error. */
   readonly error: string
-  /** The reason for it. Missing if an older version wrote the diagnostics. */
+  /** The cause of the error, as a code. Missing if an older version wrote the diagnostics. */
   readonly code?:
     | 'files-exhausted'
     | 'not-permitted'

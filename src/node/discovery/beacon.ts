@@ -69,13 +69,13 @@ interface Verdict {
   readonly publicKey: Uint8Array | undefined
   /** The address of the sender. */
   readonly address: string
-  /** Whether it comes from another node at an address of this one, except on loopback. */
+  /** Whether the sender is another node at one of this node's own addresses, other than loopback. */
   readonly isSharer: boolean
   readonly endpoint: string
-  /** The interface on which it arrived, if the node does not use that interface, or uses it only because of such beacons. */
+  /** The interface on which the beacon arrived, if that interface is unused, or is used only because a neighbour was heard there. */
   readonly elsewhere: NetworkInterface | undefined
   readonly counts: BeaconCounter
-  /** When the last such beacon arrived, or -1. In whole milliseconds, because small integers need no memory of their own. */
+  /** When this beacon last arrived, or -1. In whole milliseconds, because V8 stores small integers without an allocation. */
   heardAt: number
   /** The estimated interval of the sender. */
   gapMs: number
@@ -115,13 +115,13 @@ const GAPS_MAX = 10
 const NETWORKS_MAX = 32
 /** How long an interface stays in use after the last beacon of a neighbour that the node receives only there. */
 const HEARD_MS = 30_000
-/** It stays in use for at least this many intervals. */
+/** An interface on which a neighbour was heard also stays in use for at least this many beacon intervals. */
 const MISSED_MAX = 5
 /** The shortest time between two answers, because many neighbours can appear at once. */
 const ANSWER_INTERVAL_MS = 100
-/** After so many own beacons that did not come back, the sockets are opened again. The second number applies if that did not help. */
+/** Reopen the sockets after this many of our own beacons fail to loop back. The second limit applies after a reopening. */
 const [ECHOES_MISSED_MAX, ECHOES_MISSED_AGAIN_MAX] = [3, 60]
-/** How many beacons are recognized without decoding them again. */
+/** The size of the cache of decoded beacons. */
 const VERDICTS_MAX = 4_096
 
 /** Sends and receives the beacons of one node. */
@@ -207,8 +207,8 @@ export class BeaconDiscovery implements Discovery {
   }
 
   /**
-   * Addresses of this machine that the node should use, because it receives some neighbour only there. Neighbours that it also receives
-   * on another interface do not count: otherwise, two nodes that use an interface for a third one would keep each other there after the
+   * Addresses of this machine that the node should use, because some neighbour's beacons arrive only there. Neighbours that are also heard
+   * on another interface are ignored: otherwise, two nodes that use an interface to reach a third would keep each other on it after the
    * third is gone.
    */
   heardAddresses(): readonly string[] {
@@ -424,7 +424,7 @@ export class BeaconDiscovery implements Discovery {
     }
   }
 
-  /** Answers for the other nodes of this machine, which have not received the datagram (scan.md 3.2). */
+  /** Answers a scan on behalf of the other nodes on this machine, which have not received its datagram (scan.md 3.2). */
   #handleScan(from: Address, now: number): void {
     const chosen = this.#senderFor(from.address)?.chosen
     if (chosen?.family !== 'IPv4') return
@@ -435,7 +435,7 @@ export class BeaconDiscovery implements Discovery {
     }
   }
 
-  /** A neighbour beacons on an interface that the node uses only for such beacons, or not at all. */
+  /** Adds the interface on which a neighbour's beacon arrived to heardAddresses(), unless the neighbour is also heard on a regular one. */
   #handleElsewhere(uuid: Uuid, { address }: NetworkInterface): void {
     const now = this.#host.clock.now()
     const since = Math.max(0, (now & 0x7fffffff) - HEARD_MS)
@@ -473,7 +473,7 @@ export class BeaconDiscovery implements Discovery {
       return undefined
     }
     const { uuid, port, publicKey } = verdict
-    // The former key of the network may have expired since then.
+    // Check the key again, because a former network key may have expired since the verdict was cached.
     if (publicKey !== undefined && !this.#options.membership.accepts(publicKey)) return undefined
     return isBeaconOf(bytes, { uuid, port, publicKey }) ? verdict : undefined
   }
@@ -500,7 +500,7 @@ export class BeaconDiscovery implements Discovery {
       return { ...none, kind, reason, address, counts, heardAt, gapMs }
     }
     const { uuid, port } = beacon
-    // A copy, because the datagram may be larger than the key.
+    // Copy the key, so that it does not keep the larger buffer of the datagram alive.
     const publicKey = beacon.version === 3 ? beacon.publicKey.slice() : undefined
     const { membership } = this.#options
     const isOurs = membership.accepts(publicKey)
@@ -636,8 +636,8 @@ function isIpv4({ chosen }: Place): boolean {
 }
 
 /**
- * The key of a beacon: some bytes of its uuid, and a hash of the address, because a node can send from several addresses. It has 30
- * bits, because V8 needs no memory for such small integers.
+ * The cache key of a beacon: some bytes of its uuid, and a hash of the address, because a node can send from several addresses. It has 30
+ * bits, because V8 stores such small integers without an allocation.
  */
 function keyOf(bytes: Uint8Array, address: string): number {
   const byte = (index: number) => bytes[index] ?? 0

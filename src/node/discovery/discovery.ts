@@ -8,7 +8,7 @@ import type { Whereabouts } from '../lifecycle/node-addresses.ts'
 export interface Discovery {
   /** Announces the node at these addresses only. Call it again when they change. */
   start(at: Whereabouts): Promise<void>
-  /** Opens sockets again that may no longer receive anything, and announces the node at once. For after a sleep or a lost network. */
+  /** Reopens the sockets and announces the node at once. Call it after a sleep or an outage, when sockets may have stopped receiving. */
   renew(): Promise<void>
   /** Whether start() could not do everything. Call it again after a moment. */
   readonly isPartial?: boolean
@@ -26,6 +26,6 @@ export interface DiscoveryHandlers {
   alive(uuid: Uuid, endpoint: string): void
   /** A node announced that it leaves. */
   goodbye(uuid: Uuid): void
-  /** pollTimeout() may be sooner than before. */
+  /** Asks the node to reset its timer, because pollTimeout() may have moved earlier. */
   sooner(): void
 }

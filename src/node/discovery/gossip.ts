@@ -61,7 +61,7 @@ export interface GossipHandlers extends DiscoveryHandlers {
   peer(uuid: Uuid, now: number): { readonly endpoint: string; readonly quietMs: number } | undefined
   /** A node was found that must not be dialled. */
   withheld(text: string): void
-  /** Our hub cannot listen yet, and opens later. */
+  /** Reports that our hub cannot listen yet, and will open later. */
   awaited(text: string): void
 }
 
@@ -106,7 +106,7 @@ export interface GossipDiagnostics {
 const BACKLOG_BYTES_MAX = 4_194_304
 const INPROC = 'inproc://'
 const BEST_FIRST: readonly HubDiagnostics['state'][] = ['connected', 'dialling', 'waiting', 'self']
-/** The additional kilobyte is for what a message contains besides the value. */
+/** The ZMTP limits for gossip. The extra kilobyte is for the parts of a message other than the value. */
 const LIMITS = {
   ...ZMTP_LIMITS,
   messageBytesMax: GOSSIP_VALUE_BYTES_MAX + 1_024,
@@ -178,7 +178,7 @@ export class GossipDiscovery implements Discovery {
     const isNew = this.#isStopped
     if (bind !== undefined && this.#bound === null) await this.#openHub(bind, at)
     this.#isStopped = false
-    // A node without an interface has no endpoint to publish.
+    // Keep the previous addresses while the node has no interface, because it has no endpoint to publish then.
     if (at.homes?.length !== 0) this.#at = at
     const now = this.#host.clock.now()
     const addresses = [...at.places.map(({ chosen }) => chosen), ...(at.unused ?? [])]
@@ -201,7 +201,7 @@ export class GossipDiscovery implements Discovery {
     return this.#options.bind !== undefined && this.#bound === null
   }
 
-  /** Announces the node again, which reveals broken connections, and dials all other hubs at once. */
+  /** Announces the node again, which reveals broken connections, and redials all disconnected hubs at once. */
   async renew(): Promise<void> {
     if (this.#isStopped) return
     const now = this.#host.clock.now()
@@ -225,7 +225,7 @@ export class GossipDiscovery implements Discovery {
     await this.#connections.stop()
   }
 
-  /** Hubs may still report a peer after its GOODBYE. It must not be dialled again. */
+  /** Records a peer's GOODBYE, so that the peer is not dialled again while hubs still report it. */
   handleExit(
     { uuid, cause }: { readonly uuid: Uuid; readonly cause: ExitCause },
     now: number,
@@ -421,7 +421,7 @@ export class GossipDiscovery implements Discovery {
         const { uuid, endpoint, isNews } = effect
         const peer = this.#handlers.peer(uuid, now)
         if (effect.hasLeft) {
-          // A peer that has entered gets the GOODBYE itself, after its last messages.
+          // Ignore this for a connected peer, whose own GOODBYE arrives after its last messages.
           if (peer === undefined) this.#handlers.goodbye(uuid)
         } else if (peer !== undefined && isSamePlace(peer.endpoint, endpoint)) {
           this.#table.handleSeen({ uuid, quietMs: peer.quietMs }, now)

@@ -6,10 +6,10 @@ import type { Host, Stream, StreamHandlers } from '../../host/host.ts'
 
 type Accept = (stream: Stream) => StreamHandlers
 
-/** The names of each host. All nodes of a process share one host. */
+/** The inproc listeners of each host, by name. All nodes of a process share one host. */
 const listening = new WeakMap<Host, Map<string, Accept>>()
 
-/** Listens under a name. @returns a function that ends it. @throws NetworkError if the name is taken. */
+/** Listens at `inproc://name`. @returns a function that stops listening. @throws NetworkError if the name is taken. */
 export function listenInproc(
   host: Host,
   { name, accept }: { readonly name: string; readonly accept: Accept },
@@ -43,7 +43,7 @@ export function connectInproc(
   return near
 }
 
-/** One end of a stream. Whatever happens to it waits for the next turn of the event loop, and while its owner has paused it. */
+/** One end of an in-process stream. Its events are delivered in the next turn of the event loop, and held back while it is paused. */
 class Pipe implements Stream {
   readonly localAddress = ''
   readonly remoteAddress = ''

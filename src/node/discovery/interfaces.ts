@@ -45,7 +45,7 @@ type Refusal = Required<Pick<SkippedInterface, 'code' | 'reason'>>
 
 /** The interfaces that a node uses, and those that it does not use. */
 export interface InterfaceChoice {
-  /** The address of the first one is given to nodes that are on none of these networks. */
+  /** The interfaces in use. Nodes that are on none of their networks are given the address of the first. */
   readonly chosen: readonly ChosenInterface[]
   /** Interfaces that the node does not use, with reasons. */
   readonly skipped: readonly SkippedInterface[]
@@ -54,7 +54,7 @@ export interface InterfaceChoice {
     /** How often it refused. */
     readonly count: number
     readonly error: string
-    /** The reason for it. Missing if an older version wrote the diagnostics. */
+    /** The cause of the refusal, as a code. Missing if an older version wrote the diagnostics. */
     readonly code?: SendFailure['code']
     /** Time since the last refusal, in milliseconds. */
     readonly msAgo: number
@@ -65,15 +65,15 @@ export interface InterfaceChoice {
 export interface InterfacePreferences {
   /** The option `ipv6`. Undefined: only on interfaces without an IPv4 address. */
   readonly ipv6?: boolean | undefined
-  /** Addresses that the node already uses. It keeps them if the others are no better. */
+  /** Addresses that the node already uses. They win a tie against other addresses. */
   readonly held?: readonly string[]
-  /** Addresses of this machine on whose networks a neighbour beacons that the node receives nowhere else. */
+  /** The local addresses of interfaces that are the only ones on which some neighbour's beacons arrive. */
   readonly heard?: readonly string[]
 }
 
 /**
- * Lists the interfaces. If the operating system refuses, the result has the addresses in `wanted`, which are enough to open sockets.
- * @throws NetworkError if there is neither a list nor such an address.
+ * Lists the interfaces. If the operating system refuses, it falls back to the addresses in `wanted`, which suffice to open sockets.
+ * @throws NetworkError if listing fails and `wanted` contains no address.
  */
 export function listInterfaces(
   host: Pick<Host, 'interfaces'>,
@@ -174,8 +174,8 @@ export function chooseInterfaces(
 }
 
 /**
- * Whether the machine is only offline if no interface fits `wanted`. If it has interfaces and `wanted` names others, the name may be
- * wrong.
+ * Call it when no interface fits `wanted`. True if the machine is merely offline. False if it has interfaces and `wanted` names different
+ * ones, which may be a wrong name.
  */
 export function isOffline(
   interfaces: readonly NetworkInterface[],
@@ -193,14 +193,14 @@ export function isFallback(chosen: ChosenInterface): boolean {
 /** Why an interface is used. */
 type Reason = Pick<ChosenInterface, 'reason' | 'named'>
 
-/** An interface that fits. The lowest rank is the best, and of equal ones the lowest order. */
+/** An interface that fits. The lowest `rank` wins, and the lowest `order` breaks ties. */
 interface Candidate extends Reason {
   readonly found: NetworkInterface
   readonly rank: number
   readonly order: number
 }
 
-/** Why an address is not needed besides the chosen ones. */
+/** Why `found` is redundant, given the addresses already chosen. Undefined if it is needed. */
 function takenBy(chosen: readonly ChosenInterface[], found: NetworkInterface): Refusal | undefined {
   // A prefix of 0 bits means that the network is unknown.
   const same = chosen.find((other) => prefixOf(found) > 0 && networkOf(other) === networkOf(found))
@@ -213,7 +213,7 @@ function takenBy(chosen: readonly ChosenInterface[], found: NetworkInterface): R
   return { code: 'same-interface', reason: `${other.address} is used there` }
 }
 
-/** Neighbours without another IPv6 address can only dial a link-local one, so one of them is needed. */
+/** Whether no link-local address of this interface is chosen yet. One is needed for neighbours that have no other IPv6 address. */
 function isFirstLinkLocal(
   { name, address }: NetworkInterface,
   chosen: readonly ChosenInterface[],
@@ -347,7 +347,7 @@ export function prefixOf({ netmask }: NetworkInterface): number {
   return bitsOf(netmask)
 }
 
-/** For a loopback without broadcast (beacon.md 2.7). */
+/** The reason shown for a loopback interface without broadcast (beacon.md 2.7). */
 const MULTICAST_REASON = `it has no broadcast on this system, so beacons go to the multicast group ${BEACON_MULTICAST}`
 /** For a loopback without multicast. Linux has no route for it. */
 const NO_MULTICAST_REASON =
@@ -371,7 +371,7 @@ export function kindOf(found: NetworkInterface): (typeof KINDS)[number] {
   return KINDS[rankOf(found, false)] ?? 'network'
 }
 
-/** Each interface has a link-local IPv6 address. If the user wants IPv6, it is as good as others, else it is a last resort. */
+/** Ranks an interface; lower is better. Every interface has a link-local IPv6 address, so that is a last resort unless IPv6 is wanted. */
 function rankOf({ name, address, loopback }: NetworkInterface, isIpv6Wanted: boolean): number {
   if (loopback) return 3
   if (address.startsWith('169.254.') || (isLinkLocal(address) && !isIpv6Wanted)) return 2
@@ -403,7 +403,7 @@ function dotted(bits: number): string {
   return [24, 16, 8, 0].map((shift) => (bits >>> shift) & 0xff).join('.')
 }
 
-/** Does not split the text, because it runs several times for each beacon. */
+/** Parses an IPv4 address into 32 bits. It avoids split(), because it runs several times for each beacon. */
 function ipv4(text: string): number {
   let bits = 0
   let part = 0

@@ -59,7 +59,7 @@ export interface MdnsDiagnostics extends MdnsTableDiagnostics {
 
 /** How often to check that the interface still has its address. */
 const CHECK_MS = 5_000
-/** How long to wait after a failure. The time doubles with each. */
+/** The delay before the first retry. It doubles with each further failure. */
 const RETRY_MIN_MS = 1_000
 const RETRY_MAX_MS = 60_000
 
@@ -148,7 +148,7 @@ class MdnsInterface {
   readonly #table: MdnsTable
   #socket: MulticastDnsSocket | undefined
   #running = false
-  /** Set while the socket is opened or closed. */
+  /** Set while the socket is being opened or closed. */
   #busy: Promise<void> | undefined
   /** The socket has reported an error. */
   #isSuspect = false
@@ -208,7 +208,7 @@ class MdnsInterface {
     await socket?.close()
   }
 
-  /** Gives the table an input, if the socket is open. */
+  /** Calls `input` with the table and carries out the effects. Does nothing while the socket is closed. */
   withTable(input: (table: MdnsTable) => void): void {
     if (this.#socket === undefined) return
     input(this.#table)
@@ -257,7 +257,7 @@ class MdnsInterface {
     }
   }
 
-  /** @param act never rejects. */
+  /** Runs `act` with `#busy` set. @param act must never reject. */
   async #do(act: () => Promise<void>): Promise<void> {
     this.#busy = act()
     await this.#busy
@@ -324,7 +324,7 @@ class MdnsInterface {
     return !this.#otherInterfaces.some((other) => onNetwork(address, other))
   }
 
-  /** Each socket receives the packets of all interfaces, so the others have to be known. */
+  /** Lists the other IPv4 interfaces to recognize their packets, because each socket receives those of all interfaces. */
   #listOtherInterfaces(): void {
     const { address } = this.#options.place.chosen
     const isOther = (found: NetworkInterface) =>

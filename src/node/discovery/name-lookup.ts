@@ -5,11 +5,11 @@ import type { Lookup } from '../../../protocol/discovery/host-lookups.ts'
 import { SerialQueue } from '../../base/serial-queue.ts'
 import type { Host } from '../../host/host.ts'
 
-/** A lookup that fails after this time has waited for a silent name server. */
+/** A lookup that takes this long to fail is assumed to have timed out on the name server. */
 const SILENT_MS = 2_000
 const SILENT_NAMES_MAX = 1_024
 
-/** The names whose last lookup got no answer. Node.js has two threads for the lookups of a process, and these names share one. */
+/** The names whose last lookup timed out. They are looked up one at a time, because Node.js has only two threads for lookups. */
 interface Unanswered {
   readonly names: RecentMap<string, true>
   readonly jobs: SerialQueue

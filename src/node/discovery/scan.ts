@@ -51,7 +51,7 @@ interface InterfaceScan extends Place {
   lastError: string | null
 }
 
-/** As many as the largest subnet has addresses. */
+/** How many exits are remembered: one for each address of the largest subnet that can be scanned. */
 const EXITS_MAX = 1_024
 
 /** The scans of one node. */
@@ -59,7 +59,7 @@ export class ScanDiscovery implements Discovery {
   readonly #host: Host
   readonly #beaconPort: number
   readonly #handlers: ScanHandlers
-  /** When the last peer at each address exited. An interface that comes back gets a new scan, which starts with these. */
+  /** When the last peer at each address exited. Kept to initialize the new scan of an interface that comes back. */
   readonly #exits = new RecentMap<string, number>(EXITS_MAX)
   #scans: readonly InterfaceScan[] = []
   #isNew = true

@@ -16,9 +16,9 @@ import { lookUp } from './name-lookup.ts'
 export interface SeedHandlers {
   /** Dials the node at an endpoint, whatever its uuid. */
   dial(endpoint: string): void
-  /** Where a peer is that has entered. */
+  /** The endpoint of a peer. Undefined unless it has entered. */
   placeOf(uuid: Uuid): string | undefined
-  /** pollTimeout() may be sooner than before. */
+  /** Asks the node to reset its timer, because pollTimeout() may have moved earlier. */
   sooner(): void
 }
 
@@ -32,7 +32,7 @@ export class SeedDiscovery implements Discovery {
   readonly #handlers: SeedHandlers
   readonly #list: readonly Seed[]
   readonly #seeds: Seeds
-  /** Where the nodes were that answered at a seed. Undefined until they have entered. */
+  /** The last known endpoint of each node that answered at a seed. Undefined until the node has entered. */
   readonly #places = new RecentMap<Uuid, string | undefined>(FOUND_MAX)
   #pollAt = 0
   #isStopped = true

@@ -25,7 +25,7 @@ export interface Place {
 
 /** The addresses of a node. */
 export interface Whereabouts {
-  /** The endpoint for nodes that are on none of these networks. */
+  /** The endpoint announced to nodes that share no network with `places`. */
   readonly endpoint: string
   /** Empty until the first interface of the machine comes up. */
   readonly places: readonly Place[]

@@ -22,7 +22,7 @@ export type ConnectionChange =
 
 /** Why follow() is called. */
 export interface AddressChange {
-  /** The node has other addresses than before, or more, or fewer. */
+  /** Whether the node's addresses or ports have changed. */
   readonly isElsewhere: boolean
   /** An address has returned, or the machine slept. Sockets may no longer receive anything, so open new ones. */
   readonly isBack: boolean
@@ -43,7 +43,7 @@ export interface NodePart<Fields = object> extends StopParticipant {
   /** Headers for the HELLO of this node, beside those of the application. */
   readonly headers?: Headers
 
-  // Starting, in this order. Each method, and each step of a stop, has to work after a start that failed halfway.
+  // The steps of a start, in order. These and the stop steps must also work after a start that failed halfway.
 
   /** The node starts, but has no address yet. If this throws or rejects, the start fails. */
   prepare?(): void | Promise<void>
@@ -63,11 +63,11 @@ export interface NodePart<Fields = object> extends StopParticipant {
 
   /** When to call handleTimeout(). Infinity: never. */
   pollTimeout?(): number
-  /** May be called early. Harmony has not handled this time yet. */
+  /** Handles due timeouts, before Harmony handles its own. May be called before pollTimeout(). */
   handleTimeout?(now: number): void
   /** Called after handleTimeout(), when Harmony has handled the time too. Emit events here: the application may call the node. */
   report?(now: number): void
-  /** Called before each handleTimeout(). */
+  /** Reports how late the timer fired. Called before each handleTimeout(). */
   handleDelay?(delay: Delay): void
   /** The machine slept. Called after handleTimeout(). */
   handleWake?(now: number): void
@@ -79,11 +79,11 @@ export interface NodePart<Fields = object> extends StopParticipant {
    * @param peer the peer at the other end, if it has entered.
    */
   handleLink?(connection: ConnectionId, change: ConnectionChange, peer: Uuid | undefined): void
-  /** The application gets the event after all parts. */
+  /** Called for each peer event except messages, before the application gets it. */
   handlePeer?(event: PeerChange, now: number): void
   /** This node joined or left a group. */
   handleGroup?(type: 'join' | 'leave', group: string): void
-  /** The application gets the warning after all parts. */
+  /** Called for each warning, before the application gets it. */
   handleWarning?(warning: WarningEvent): void
   handleTrace?(trace: Trace, now: number): void
 

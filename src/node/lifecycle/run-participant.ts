@@ -12,7 +12,7 @@ export type RunningNode = EventEmitter<LyreEvents> & { readonly state: string }
 
 /** A resource that lasts for one run of its node. */
 export interface RunParticipant extends Pick<StopParticipant, 'endLoop' | 'flush'> {
-  /** The node has stopped. The other steps may not have run: the resource may have opened during the stop, or time ran out. */
+  /** Called when the node has stopped. endLoop() and flush() may be skipped if the resource opened during the stop, or time ran out. */
   end(): void
 }
 

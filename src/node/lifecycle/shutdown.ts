@@ -29,7 +29,7 @@ interface StoppingNode {
   warn(text: string): void
 }
 
-/** What a stop does with the objects that exist only while the node runs. */
+/** The actions that a stop performs on the objects of the current run. */
 interface Ending {
   readonly mesh: { stop(lingerMs: number): Promise<void>; abort(): void }
   /** The goodbye begins. */
@@ -50,10 +50,10 @@ export const LINGER_MS = 1_000
 /** How long stop() waits by default for running work of the program. After this time, a handler counts as stuck. */
 const WORK_MS = 30_000
 
-/** The share of the time in which running rounds of every() may finish before libraries close, because a round may still use them. */
+/** The fraction of the flush time that running rounds of every() get to finish, before the libraries that they may use close. */
 const ROUNDS_SHARE = 1 / 3
 
-/** The share of `lingerMs` in which hooks may send, and peers may read what was sent to them. The goodbye needs the rest. */
+/** The fraction of `lingerMs` for hooks to send and for peers to read. The rest is reserved for the goodbye. */
 const READ_SHARE = 0.9
 
 /** How long a collector that does not read may delay stop(), whatever `lingerMs` is. */
@@ -62,7 +62,7 @@ const LOG_LINGER_MS = 5_000
 /** How long a part may delay stop(). */
 const PART_LINGER_MS = 1_000
 
-/** Takes part in each stop of a node. @returns a function that ends this. */
+/** Registers a participant for every stop of a node. @returns a function that removes it. */
 export function joinStop(node: object, participant: StopParticipant): () => void {
   return (internalsOf(node) as WithShutdown).shutdown.join(participant)
 }
@@ -72,7 +72,7 @@ export class Shutdown {
   readonly #node: StoppingNode
   readonly #participants: Set<StopParticipant>
 
-  /** @param parts they take part for the whole life of the node. */
+  /** @param parts the permanent participants, which are never removed. */
   constructor(parts: readonly StopParticipant[], node: StoppingNode) {
     this.#node = node
     this.#participants = new Set(parts)
@@ -84,7 +84,7 @@ export class Shutdown {
     return () => void this.#participants.delete(participant)
   }
 
-  /** The first step, which does not wait for earlier calls of start() and stop(). @param lingerMs undefined if the program has given none. */
+  /** Step one of a stop, not queued behind start() or stop(): lets handlers finish. @param lingerMs undefined if the program gave none. */
   finishWork(lingerMs: number | undefined): Work {
     const ends = [...this.#participants].flatMap((participant) => participant.finishWork?.() ?? [])
     return {
@@ -93,7 +93,7 @@ export class Shutdown {
     }
   }
 
-  /** All other steps, for a node that has started. */
+  /** Runs the steps that follow finishWork(), for a node that has started. */
   async run(linger: Linger, work: Work, ending: Ending): Promise<void> {
     const { harmony, now, run } = this.#node
     const { signal } = linger
@@ -141,19 +141,19 @@ export class Shutdown {
     ending.end()
   }
 
-  /** A node whose start has not succeeded has no connections, but may have loops and libraries. */
+  /** Ends the loops and flushes the libraries of a node whose start has not succeeded. Such a node has no connections to close. */
   flushUnstarted({ lingerMs, signal }: Linger): Promise<void> | undefined {
     return this.#flush({ signal, timeoutMs: lingerMs * READ_SHARE })
   }
 
-  /** The last step. A start that has failed needs it too. */
+  /** The last step: stops all participants in reverse order. Also needed after a failed start. */
   async stopAll(lingerMs: number): Promise<void> {
     for (const participant of [...this.#participants].reverse()) {
       if (participant.stop !== undefined) await participant.stop(lingerMs)
     }
   }
 
-  /** It never rejects. @returns how long the work took. */
+  /** Waits for the program's running work, within `limits`. Never rejects. @returns how long it waited. */
   async #awaitWork(ended: Promise<unknown>, limits: WaitLimits): Promise<number> {
     const beganAt = this.#node.now()
     const hasEnded = this.#follow([ended])
@@ -189,7 +189,7 @@ export class Shutdown {
     return this.#node.waiters.wait({ ...limits, timeoutMs }, { poll, late }).catch(() => {})
   }
 
-  /** Ends all loops, and then flushes all at once. @returns a promise that never rejects, or undefined if there is nothing to wait for. */
+  /** Ends all loops, then runs all flush hooks concurrently. @returns a promise that never rejects; undefined if nothing is pending. */
   #flush(limits: WaitLimits): Promise<void> | undefined {
     const rounds = [...this.#participants].flatMap((participant) => participant.endLoop?.() ?? [])
     const hasHooks = [...this.#participants].some(({ flush }) => flush !== undefined)

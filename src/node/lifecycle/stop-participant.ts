@@ -10,7 +10,7 @@ export type StopHook = (context: { readonly signal: AbortSignal }) => unknown
 export interface StopParticipant {
   /** stop() was called. Lets a running handler of the program finish, while everything is still open. */
   finishWork?(): Promise<unknown> | undefined
-  /** Ends a loop. Its running round may still use libraries. */
+  /** Ends a loop. Called before `flush`, because the loop's running round may still use libraries. */
   endLoop?(): Promise<void> | undefined
   /** Sends or saves what is queued. This is the hook of `lyre.beforeStop()`. */
   readonly flush?: StopHook

@@ -33,14 +33,14 @@ export interface ObserverOptions {
   readonly stableId?: string | undefined
   /** See `State.epoch`. */
   readonly epoch?: number | undefined
-  /** The header X-ZRELOG of this node, if it has a collector that takes records only at its own port. */
+  /** This node's X-ZRELOG header, if it runs a collector that accepts records only at its own port. */
   readonly header: string | undefined
   readonly level: LogLevel | 'off'
   /** Whether collectors get the records. */
   readonly publish: boolean
   /** Records that are kept for collectors that come later. */
   readonly recordsMax: number
-  /** Bytes of these records. */
+  /** The most bytes of the records that are kept for later collectors. */
   readonly bytesMax: number
   readonly membership: Membership
 }
@@ -91,7 +91,7 @@ export interface Status {
   /** Measured round trips. Without any, the next three fields are missing. */
   readonly roundTrips: number
   readonly roundTripMinMs?: number
-  /** The mean. */
+  /** The mean round-trip time. */
   readonly roundTripMs?: number
   readonly roundTripMaxMs?: number
   /** The longest delay of the node's timer. */
@@ -137,7 +137,7 @@ const NOTHING: LogSenderDiagnostics = {
 /** A peer that collects logs at a port of its own. */
 interface Collecting {
   readonly header: string
-  /** The header was refused, and that has been counted. */
+  /** Whether the endpoint in the header was refused. Remembered so that the refusal is counted only once. */
   isRefused: boolean
 }
 
@@ -149,7 +149,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   #level: LogLevel | 'off'
   /** Created when the level is first above `off`. Undefined without `publish`. */
   #outlets: LogOutlets | undefined
-  /** Holds the lines of pipes into logStream(). Created with the outlets. */
+  /** Applies backpressure to the lines that are piped into logStream(). Created together with `#outlets`. */
   #pacer: Pacer | undefined
   /** Undefined unless the node is started. */
   #endpoint: string | undefined
@@ -164,7 +164,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   #checkedAt = -NEVER
   /** The addresses of this node. */
   #addresses: readonly string[] = []
-  /** The uptime minus the monotonic clock, at the last sleep. */
+  /** The uptime minus the monotonic clock, as measured after the last sleep. A later jump in it shows a real sleep. */
   #asleepMs: number | undefined
   #hasCrashed = false
   #hasEnded = false
@@ -203,7 +203,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#record('info', 'start', { text: endpoint, fields })
   }
 
-  /** The record is kept, and sent after the next start. */
+  /** Logs why the start failed. The record is kept, and sent after the next start. */
   handleFailure(error: unknown): void {
     if (!this.#isWanted('error', 'start')) return
     this.#record('error', 'start', { text: `cannot start: ${String(error)}` })
@@ -376,7 +376,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#connect()
   }
 
-  /** Also connects to collectors that entered while the node was starting, or while its level was `off`. */
+  /** Connects to all known collectors, including those that entered while the node was starting or its level was `off`. */
   #connect(): void {
     if (this.#endpoint === undefined) return
     this.#outlets?.start(this.#endpoint)
@@ -432,7 +432,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
       const text = `${lost} messages to it may not have been read`
       this.#record('warning', 'dropped', { peer, text, fields: { name, cause, lost } })
     }
-    // Last, so that a collector gets the records about its own exit.
+    // Forget a collector last, so that it still gets the records about its own exit.
     if (this.#collectors.delete(uuid)) this.#outlets?.sender.forget(uuid)
   }
 
@@ -526,7 +526,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   }
 }
 
-/** A program can throw anything. */
+/** Converts a thrown value to text. A program can throw anything, even a value on which String() throws. */
 function messageOf(error: unknown): string {
   try {
     return String(error)

@@ -4,7 +4,7 @@ import { LOG_LEVELS, type LogLevel } from '../../../protocol/log/log.ts'
 
 const NAME_KEY = /^level_?name$/i
 const KEY = /^(?:(?:log[._]?)?level|lvl|@l)$/i
-/** Programs also have fields of their own with such a name. */
+/** Matches `severity` and its variants, which may be a level or an ordinary field of the program. */
 const SEVERITY_KEY = /^severity(?:_?text)?$/i
 
 const WORDS: readonly (readonly [LogLevel, string])[] = [
@@ -52,7 +52,7 @@ export function levelKeyOf(line: Readonly<Record<string, unknown>>): string | un
   if (named !== undefined || plain === undefined || severity === undefined) {
     return named ?? plain ?? severity
   }
-  // A number beside `"severity":"ERROR"` may be the level of a tank, so the more severe one counts.
+  // A numeric `level` beside `"severity":"ERROR"` may be program data, such as a fill level, so use the more severe of the two.
   const isName = (key: string) => Number.isNaN(Number(line[key]))
   const rankOf = (key: string) => LOG_LEVELS[levelOf(line[key]) as LogLevel]
   return !isName(plain) && isName(severity) && rankOf(severity) < rankOf(plain) ? severity : plain

@@ -62,7 +62,7 @@ export type LogLine =
       readonly time: number
       readonly node: LogLineNode
       readonly level: string
-      /** The run of the node whose records are missing. Gaps that an earlier Lyre has saved have none. */
+      /** Identifies the node's run from which records are missing. Absent in gaps that an earlier Lyre has saved. */
       readonly epoch?: number
       readonly sequence: number
       readonly count: number

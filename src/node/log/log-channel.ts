@@ -67,7 +67,7 @@ export interface WithLogExchange {
 export class LogExchange {
   readonly #node: ExchangeNode
   readonly #readers = new Map<number, LogReader>()
-  /** The peers that have sent a batch since they entered, each with the number of its session (`contact`). */
+  /** The session number (`contact`) of each peer that has sent a batch since it entered. */
   readonly #sessions = new Map<Uuid, number>()
   #sessionCount = 0
   #server: LogServer | undefined

@@ -34,7 +34,7 @@ export interface OutletsNode {
   settle(): void
 }
 
-/** How long collectors take to answer a new node: the shorter time after its first beacon, the longer one if that beacon is lost. */
+/** How long a new node waits for collectors to answer: MET_MS once it has met one, else SOUGHT_MS, which allows for a lost beacon. */
 const [MET_MS, SOUGHT_MS] = [300, 1_500]
 /** A collector that is a peer, and has no connection after this time, is a problem. */
 const UNREACHED_MS = 15_000
@@ -79,7 +79,7 @@ export class LogOutlets {
     return this.#isOff || (isDone && this.#host.clock.now() >= this.#discoveryEndAt)
   }
 
-  /** Whether new records would evict none that a collector still needs. False if a collector has its own port: those send no acks. */
+  /** Whether it is safe to log more without evicting unsent records. Always false with a collector at its own port, which sends no acks. */
   get isSent(): boolean {
     const isSent = this.#courier.isSent && this.#host.clock.now() >= this.#discoveryEndAt
     return !this.sender.hasCollector && (this.#isOff || isSent)
@@ -172,7 +172,7 @@ export class LogOutlets {
     this.#post(this.#courier.flush(this.sender.clock.read()))
   }
 
-  /** @returns whether the records that matter have reached a collector that keeps them, or the state folder. */
+  /** Saves undelivered records. @returns whether the important ones are now in the state folder or at a collector that saves them. */
   save(): boolean {
     return this.#isOff || (this.#unsentRecords?.end(this.sender.clock.read()) ?? false)
   }
@@ -195,7 +195,7 @@ export class LogOutlets {
     return { ...all, collectors: [...peers, ...all.collectors] }
   }
 
-  /** Until when a node that has just started waits to discover collectors. It waits only if it has errors or application records. */
+  /** Until when a newly started node waits for collectors to appear. It waits only if it has errors or application records. */
   get #discoveryEndAt(): number {
     const hasImportant = this.#courier.runs.some(({ levelBuffers }) =>
       [...levelBuffers].some(([level, { lastText }]) => lastText > 0 || level === LOG_LEVELS.error),

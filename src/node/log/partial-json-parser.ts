@@ -5,7 +5,7 @@ import { ELLIPSIS } from '../../../protocol/log/field-conversion.ts'
 
 /** The longest member, in characters. A record cannot hold more than this in its fields anyway. */
 const MEMBER_CHARS_MAX = 32_768
-/** After this many characters, only members that matter are kept, up to as many again. */
+/** Beyond this many characters, only members that `matters` accepts are kept, up to twice this limit. */
 const CHARS_MAX = 262_144
 const KEY = /^\s*("[^"]*")\s*:\s*/
 /** Truncation may leave an incomplete escape sequence of up to this many characters. */

@@ -31,7 +31,7 @@ export interface LogReceiverOptions {
   readonly level: LogLevel
   /** How long to hold each record, so that older ones that arrive later can come first. */
   readonly holdMs: number
-  /** Connections at a time. */
+  /** The most simultaneous connections. */
   readonly connectionsMax: number
   readonly membership: Membership
 }
@@ -61,7 +61,7 @@ export interface LogReceiverDiagnostics {
   readonly counters: Readonly<Record<string, number>>
 }
 
-/** Records that are held at a time. */
+/** The most records that are held back for reordering. */
 const HELD_MAX = 16_384
 /** Nodes that are remembered, connected or not. */
 const NODES_MAX = 4_096
@@ -188,7 +188,7 @@ export class LogReceiver {
     this.#drain()
   }
 
-  /** If it is called early, it asks for the timer to be set again. */
+  /** Handles due timeouts. If none is due yet, it only asks the owner to set the timer again. */
   handleTimeout(now: number): void {
     const dueAt = this.pollTimeout()
     if (now < dueAt) {

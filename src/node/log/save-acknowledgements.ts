@@ -12,7 +12,7 @@ export interface Acknowledgement {
   readonly number: number
 }
 
-/** Each round of acknowledgements may cost an fsync. Nodes wait only for those of errors and warnings, so others can come late. */
+/** The delays before acknowledging errors and warnings, which nodes wait for, and other records. Each round may cost an fsync. */
 const [SEVERE_MS, ROUTINE_MS] = [500, 30_000]
 
 /** The batches that one collector has not yet acknowledged as saved. */
@@ -20,7 +20,7 @@ export class SaveAcknowledgements {
   readonly #holdMs: number
   #fresh = new Map<Uuid, Acknowledgement>()
   #freshAt = NEVER
-  /** The current round. Records are held for `holdMs`, so those of these batches have all been emitted by `at`. */
+  /** The current round. It is due `at` the time when all records of its batches have been held for `holdMs` and emitted. */
   #round: { readonly acknowledgements: readonly Acknowledgement[]; readonly at: number } | undefined
   #beganAt = -NEVER
 

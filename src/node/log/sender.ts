@@ -24,7 +24,7 @@ export interface LogSenderOptions {
   readonly level: LogLevel | 'off'
   /** Records of each level that are kept for collectors that come later. */
   readonly recordsMax: number
-  /** Bytes of these records. */
+  /** The most bytes of the records that are kept for later collectors. */
   readonly bytesMax: number
   readonly membership: Membership
 }
@@ -112,7 +112,7 @@ export class LogSender {
         event: (line, event) => {
           const { connection } = line
           if (event.type === 'ready') this.#publisher.handleOpen(connection)
-          // With the level `off`, a connection only lingers for records from before (log.md 5.8).
+          // Ignore subscriptions at the level `off`, when a connection stays open only to deliver earlier records (log.md 5.8).
           const isOff = this.#publisher.level === 0
           if (event.type === 'subscribe' && !isOff) {
             this.#publisher.handleSubscribe(connection, event.topic)
@@ -135,7 +135,7 @@ export class LogSender {
     return this.#connections.targets.some(({ state }) => state === 'connected')
   }
 
-  /** The endpoints of the collectors that get nothing, with cause and remedy. */
+  /** Maps the endpoint of each collector that receives no records to a text with the cause and the remedy. */
   unreached(): Map<string, string> {
     const causes = new Map<string, string>()
     for (const { endpoint, state, lastError } of this.#connections.targets) {

@@ -20,20 +20,20 @@ export interface PacedLine {
   log(): void
 }
 
-/** A slice is a quarter of what a node keeps by default. */
+/** The most lines and characters in one slice: a quarter of what a node keeps by default. */
 const SLICE = { lines: 1_024, chars: 262_144 }
-/** The memory limit for queued lines. It fits several chunks, because Node.js resumes the output of a child process that has exited. */
+/** The memory limit for queued lines. It has room for several chunks, because Node.js unpauses a child's output when the child exits. */
 const WAITING_BYTES_MAX = 33_554_432
 /** The approximate memory overhead of a line, in addition to its characters. */
 const LINE_BYTES = 200
 const POLL_MS = 5
 /** How long to wait for a collector that makes no progress. Each timeout halves it, because the collector may have stopped reading. */
 const TIMEOUT_MS = 1_000
-/** The minimum timeout for a collector that took part of the last slice. It may not want the levels of the other lines. */
+/** The minimum timeout for a collector that read only part of the last slice. It may just not want the levels of the other lines. */
 const READING_TIMEOUT_MS = 250
 
 interface Reader {
-  /** The collector's record count before this slice, and (`taken`) at the last poll. */
+  /** How many records the collector had taken before this slice. `taken` is the same count at the last poll. */
   readonly before: number
   readonly taken: number
   readonly movedAt: number
@@ -54,7 +54,7 @@ export class Pacer {
   #isWaiting = false
   #isClosed = false
 
-  /** @param exchange the exchange of the node, by which of() finds the pacer. */
+  /** @param exchange the node's log exchange, used as the key under which of() finds this pacer. */
   constructor(exchange: LogExchange, log: PacedLog) {
     this.#log = log
     pacers.set(exchange, this)
@@ -89,12 +89,12 @@ export class Pacer {
     this.flush()
   }
 
-  /** Calls back at the end of the present wait, when no line is left. */
+  /** Calls back when the current wait is over and the queue is empty. */
   afterWait(callback: () => void): void {
     this.#waiters.push(callback)
   }
 
-  /** Logs the oldest lines at once. The node counts those that it cannot keep. */
+  /** Logs the oldest queued lines without waiting, until the queue fits `bytesMax`. The node counts any that it has to drop. */
   #shrinkTo(bytesMax: number): void {
     while (this.#waitingBytes > bytesMax) this.#take()?.log()
   }
@@ -129,7 +129,7 @@ export class Pacer {
   #beginSlice(isFirstCheck: boolean): boolean {
     const now = this.#log.clock.now()
     const { records, collectors } = this.#log.diagnostics()
-    // The node leaves out lines below its level.
+    // A slice may yield fewer records than lines, because the node drops lines below its log level.
     const due = Math.min(this.#slice?.lines ?? 0, records - (this.#slice?.records ?? 0))
     const former = this.#readers
     const readers = new Map<string, Reader>()

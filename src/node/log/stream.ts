@@ -52,7 +52,7 @@ interface Line {
   readonly members?: JsonMembers
 }
 
-/** The level is undefined if the line has no known one. */
+/** A record parsed from another logger's line. `level` is undefined if the line has no known level. */
 interface ForeignRecord {
   readonly level: LogLevel | undefined
   readonly text: string
@@ -98,7 +98,7 @@ export function logSink(
       const line = begun.members ? extended(begun, last, messageKey) : { text: begun.text + last }
       begun = { text: '' }
       if (line.text.trim() === '') return
-      // The node may get its level after the pipe has begun.
+      // Look for the pacer again, because the node's log level may be turned on after the pipe has begun.
       if (isPaced) pacer ??= Pacer.of(lyre)
       if (pacer === undefined) log(line)
       else pacer.add({ chars: line.text.length, log: () => log(line) })
@@ -217,13 +217,13 @@ function withQuotedNumbers(json: string): string {
   })
 }
 
-/** `info`, unless the node would leave that out. */
+/** The level for a line that has none: `info`, or the node's `logLevel` if that would filter out `info`. */
 function recordedLevelOf(lyre: object): LogLevel {
   const { logLevel } = lyre as { readonly logLevel?: unknown }
   return logLevel === 'error' || logLevel === 'warning' ? logLevel : 'info'
 }
 
-/** A program may pass any object with log(). */
+/** Whether `lyre` is a real node. Programs may also pass any other object with a log() method. */
 function isNode(lyre: object): lyre is WarningNode {
   return typeof (lyre as Partial<WarningNode> | undefined)?.clock?.defer === 'function'
 }

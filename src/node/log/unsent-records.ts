@@ -16,7 +16,7 @@ import type { Clock, Timer } from '../../host/host.ts'
 
 /** The file in the state folder. */
 export interface UnsentRecordsFile {
-  /** @param as throws if the content is damaged. @returns undefined if the file is absent or damaged. */
+  /** Reads the saved runs. @param as decodes them, and throws if they are damaged. @returns undefined if the file is absent or damaged. */
   readLog<Content>(as: (saved: SavedRuns) => Content): Content | undefined
   /** @returns false if the write failed. With `canWait`, the file retries a failed write itself. */
   saveLog(saved: SavedRuns, how: Pick<Saving, 'canWait'>): boolean
@@ -25,14 +25,14 @@ export interface UnsentRecordsFile {
 }
 
 interface Saving {
-  /** Whether the present run is saved too. */
+  /** Whether to save the records of the current run, in addition to those of earlier runs. */
   readonly withOwn: boolean
   readonly isEnd: boolean
   /** Write in the background, because one fsync can take seconds. */
   readonly canWait: boolean
 }
 
-/** A reachable collector saves a record within this time. */
+/** How long to wait for a collector's acknowledgement before saving a record. A reachable collector answers within this time. */
 const UNCONFIRMED_MS = 2_000
 /** The pause between two writes doubles up to this time, so that a flood of records does not wear out an SD card. */
 const PAUSE_MS_MAX = 600_000
@@ -80,7 +80,7 @@ export class UnsentRecords {
   #checkAt = NEVER
   /** Whether something severe was logged since the last check. */
   #hasSevere = false
-  /** Whether the last write may not have ended. */
+  /** Whether the last write ran in the background, and so may still be in progress. */
   #isPending = false
   readonly #backoff = new Backoff()
   /** The backoff for writes of severe records only, so that routine records do not delay saving the first error. */
@@ -116,7 +116,7 @@ export class UnsentRecords {
     this.#setTimer(Math.max(this.#node.clock.now() + UNCONFIRMED_MS, backoff.endAt))
   }
 
-  /** The node stops, or its process ends. @returns whether the records that matter are safe now. */
+  /** Saves at once, because the node stops or its process ends. @returns whether the important records are safe now. */
   end(instant: LogInstant): boolean {
     this.#setTimer(NEVER)
     if (this.#isPending) this.#saved = undefined
@@ -168,7 +168,7 @@ export class UnsentRecords {
 
   #unsafe({ at, timeMs }: LogInstant, { withOwn, isEnd }: Saving): DatedRun[] {
     const level = this.#courier.keptLevel ?? NEVER
-    // A short job exits before its routine records are acknowledged as saved, and would resend them after each start.
+    // At the end, count sent records as safe. A short job exits before routine records are acknowledged, and would resend them each start.
     const positionOf = ({ safe, given }: LevelBuffer) => (isEnd ? Math.max(safe, given) : safe)
     const hasUnsafe = (run: LogRun, levelMax: number) =>
       urgentOf(run).length > 0 ||
@@ -190,7 +190,7 @@ function keyOf({ node, epoch }: LogRun): string {
   return `${node} ${epoch}`
 }
 
-/** A fingerprint that changes when a level is fully saved, and with each record except `status`, which would wear out an SD card. */
+/** Changes when a level is fully saved, and with each new record. It ignores `status` records, whose writes would wear out an SD card. */
 function fingerprintOf(runs: readonly LogRun[]): string {
   const lastsOf = ({ levelBuffers }: LogRun) =>
     Array.from(levelBuffers, ([level, { last, lastNonStatus, safe }]) => {

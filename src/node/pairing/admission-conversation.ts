@@ -27,7 +27,7 @@ type MessageOf<Type> = Extract<AdmissionMessage, { readonly type: Type }>
 
 /** Each side saves files before it answers, and one sync of an SD card can take seconds. */
 const ANSWER_MS = 60_000
-/** The most unread messages. Neither side sends more without waiting for an answer. */
+/** The most unread messages to queue. Neither side sends more than this without waiting for an answer. */
 const UNREAD_MAX = 4
 
 /** One side of one admission. Close it when it is over. */
@@ -49,12 +49,12 @@ export class Conversation {
     node.lyre.on('whisper', this.#handleWhisper).on('exit', this.#handleExit)
   }
 
-  /** Bytes that only this conversation has. A device signs them to prove its key. */
+  /** Bytes that are unique to this conversation. A device signs them to prove that it holds its key. */
   get challenge(): Uint8Array {
     return this.#node.ciphers.prove(this.#key, utf8('LYRE-PAIRING CHALLENGE'))
   }
 
-  /** Both sides know the code, and share this key now. */
+  /** Sets the shared key, once both sides have proved that they know the code. */
   useKey(key: Uint8Array): void {
     this.#key = key
   }

@@ -26,11 +26,11 @@ export interface Joining {
   readonly keyPath: string
   /** The path of the device key. Default: beside that file. */
   readonly deviceKey: string | undefined
-  /** The name that it would like. */
+  /** The device name that the newcomer asks for. */
   readonly name: string
   /** The network key that it had before. */
   readonly formerKey: NetworkKey | undefined
-  /** Checks the public half of the recovery key, and later the network key. @throws UsageError to refuse them. */
+  /** Called to check the network's public recovery key, and later again with the network key. @throws UsageError to refuse either. */
   check?(network: string, key?: NetworkKey): void
 }
 
@@ -93,8 +93,8 @@ export async function joinAsDevice(
 }
 
 /**
- * The key is on the disk before it is sent, so that a pairing that is repeated after a power cut gives the same device. A renewed one
- * waits in a file of its own, because the present one has to go on working if the owner refuses.
+ * Loads or creates the device key. It is saved before it is sent, so that a pairing repeated after a power cut yields the same device. A
+ * renewed key goes into a separate file, because the current key must keep working if the owner refuses.
  */
 function keyFor(
   { host, ciphers }: { readonly host: Host; readonly ciphers: Ciphers },

@@ -28,9 +28,9 @@ export interface Admitted {
 }
 
 /**
- * Decides what the list says about a newcomer.
- * @param listed its present entry, if it has one. @param requestedName the name that it would like.
- * @returns undefined if it needs a new key. @throws UsageError if it cannot be admitted.
+ * Chooses the entry that a newcomer gets in the device list.
+ * @param listed the newcomer's current entry, if any. @param requestedName the name that the newcomer asks for.
+ * @returns undefined if the newcomer needs a new key. @throws UsageError if it cannot be admitted.
  */
 export type Describe = (
   listed: Granted | undefined,

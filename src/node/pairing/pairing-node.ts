@@ -56,7 +56,7 @@ export class PairingNode<Effect extends { readonly type: string }> {
     try {
       await this.#lyre.start({ signal })
     } catch (error) {
-      // A peer may have entered before, and the timer would keep the process alive.
+      // Stop after a failed start: a peer may already have entered and set the timer, which would keep the process alive.
       await this.stop()
       throw error
     }

@@ -1,5 +1,5 @@
-// Passes the key of a sealed network to another machine. Both machines run a node for this alone, which does not encrypt; the
-// protocol keeps the key secret.
+// Passes the key of a sealed network to another machine. Each machine runs a dedicated, unencrypted node; the pairing protocol itself keeps
+// the key secret.
 // Spec: pairing.md.
 
 import { EventEmitter } from 'eventemitter3'
@@ -63,8 +63,8 @@ export interface PairingOptions extends PairingNetwork, OwnerKeys {
   /** With `as`: the names that its nodes may have without a prefix. Default: as for `roles`. */
   readonly nodes?: readonly string[] | undefined
   /**
-   * With `as`: the other machine takes the place of the device with that name, which has broken. It gets its roles and names, and the old
-   * key is revoked. Readers still get the feed entries of the old key.
+   * With `as`: the other machine replaces the broken device of that name, and inherits its roles and names. The old device's key is
+   * revoked, but readers still get its feed entries.
    */
   readonly replace?: boolean | undefined
   /** How long to wait for a machine, in milliseconds, 1 to 3,600,000. Default: 300,000, which is 5 minutes. */
@@ -78,7 +78,7 @@ export interface PairWithOptions extends PairingNetwork {
   /** What the other machine calls this one when it reports who joined. Default: two random words. */
   readonly name?: string | undefined
   /**
-   * The key that this machine had before. If the network has replaced it and still accepts it, this machine does so too, and stays in
+   * This machine's previous network key. If the network still accepts that key after a rotation, this machine accepts it too, and stays in
    * touch with machines that do not have the new key yet.
    */
   readonly formerKey?: NetworkKey | undefined
@@ -109,7 +109,7 @@ export interface PairingPlace {
 
 const DURATION = { min: 1, max: 3_600_000 }
 const JOIN_MS = 30_000
-/** A round on the largest subnet takes 51 s, and longer while others scan. */
+/** The default timeout with `scan`. One round on the largest subnet takes 51 s, and longer while other nodes scan. */
 const SCAN_JOIN_MS = 120_000
 /** Errors name at most this many machines. */
 const NAMES_MAX = 10
@@ -132,7 +132,7 @@ export interface JoinedMachine {
 /** Admits the newcomer that has proved the code. */
 type Admit = (conversation: Conversation) => Promise<Admitted>
 
-/** Not a method, because programs get a pairing that has started. */
+/** Starts a pairing. It is not a method, because programs only get pairings that have already started. */
 let startPairing: (pairing: Pairing) => Promise<void>
 
 /** Waits for a machine that gets the key of the network. Create it with openPairing(). */
@@ -153,7 +153,7 @@ export class Pairing extends EventEmitter<PairingEvents> {
   #admitting: Promise<void> | undefined
   readonly #side: PairingSide
   readonly #admit: Admit | undefined
-  /** Its async frames lead to the program that awaits openPairing(). */
+  /** The stack at creation, attached to errors so that they point to the program that awaits openPairing(). */
   readonly #site: CallSite = captureSite()
 
   static {
@@ -181,7 +181,7 @@ export class Pairing extends EventEmitter<PairingEvents> {
       this.#resolve = resolve
       this.#reject = reject
     })
-    // Programs need not wait for the end.
+    // Avoid an unhandled rejection, because programs need not await `done`.
     this.done.catch(() => {})
     this.#node = new PairingNode<Outcome>(node, member, (effect) => this.#handle(effect))
   }
@@ -253,7 +253,7 @@ export class Pairing extends EventEmitter<PairingEvents> {
   }
 }
 
-/** Everything that a member has to do except whispers. */
+/** The effects of the member's state machine, except whispers. */
 type Outcome = Exclude<PairingMemberEffect, { readonly type: 'whisper' }>
 
 /** Implements openPairing(). */
@@ -317,7 +317,7 @@ async function admitOf(host: Host, options: PairingOptions): Promise<Admit | und
     }
     // A clone of another device must not take over that one's entry.
     if (listed !== undefined && listed.name !== name) return undefined
-    // A machine that has the name already repeats a pairing that was interrupted.
+    // A machine that is already listed under this name is repeating an interrupted pairing, so it replaces no device.
     const replaced = replace && listed === undefined ? admitter.editor.find(name) : undefined
     const before = listed ?? replaced ?? { roles: [], nodes: [] }
     return {
@@ -391,7 +391,7 @@ export async function pairAt(
   if (outcome instanceof NetworkKey) return outcome
   const key = parseAsNewcomer(textIn(outcome, from), formerKey)
   if (keyPath === undefined) return key
-  // A device that only gets a rotated key stays one.
+  // A device that pairs only to get a rotated network key remains a device.
   const isDevice =
     formerKey !== undefined &&
     needsDeviceKey(formerKey) &&
@@ -400,7 +400,7 @@ export async function pairAt(
   return readKeyFile(host, keyPath) ?? key
 }
 
-/** The end of a pairing that is no admission. */
+/** The outcome of a pairing that does not admit the newcomer as a device. */
 type PlainOutcome = Exclude<PairingOutcome, { readonly type: 'proved' }>
 
 /** Runs a newcomer to its end, and stops its node. @returns the key if the machine has become a device. */

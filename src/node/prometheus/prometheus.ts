@@ -17,7 +17,7 @@ import {
 
 /** A `Registry` of the package `prom-client`, such as its `register`. */
 export interface PrometheusRegistry {
-  // A method with `never`, so that the type `Registry` fits although its metrics are of a class of its own.
+  // The parameter is `never`, so that prom-client's `Registry`, which expects its own metric class, is assignable to this type.
   registerMetric(metric: never): void
   removeSingleMetric(name: string): void
   getSingleMetric?(name: string): unknown
@@ -59,7 +59,7 @@ class Collector {
     this.#nodes = nodes
   }
 
-  /** Uses `name`, not the key in METRICS, because a registry of OpenMetrics removes `_total` from it. */
+  /** Returns the samples under `name` instead of the key in METRICS, because an OpenMetrics registry strips `_total` from `name`. */
   get() {
     const { help } = METRICS[this.#metric]
     const values = [...this.#nodes.values()].flatMap((node) =>

@@ -10,7 +10,7 @@ import type { WarningEvent } from './warning-event.ts'
 /** A live value of a peer changed. */
 export interface ValueEvent {
   readonly type: 'value'
-  /** Its owner, which may have exited already. */
+  /** The peer that owns the value. It may have exited already. */
   readonly peer: Peer
   readonly key: string
   /** Undefined if the value was deleted, or if its owner is gone. */
@@ -117,7 +117,7 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
   readonly #ended: (stream: EventStream) => void
   #events: LyreEvent[] = []
   #eventIndex = 0
-  /** Memory that the queued events take, about. */
+  /** The approximate memory of the queued events. */
   #bytes = 0
   /** Snapshots of peers and receive buffers. Many events hold the same one, so each is counted once. */
   readonly #shared = new Map<Peer | ArrayBufferLike, Shared>()

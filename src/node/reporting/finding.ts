@@ -56,9 +56,9 @@ export type FindingCode =
 export interface Finding {
   readonly code: FindingCode
   readonly severity: Severity
-  /** The observation. It can contain names from peers: remove control characters before you print it. */
+  /** What was observed. The text can contain names from peers: remove control characters before you print it. */
   readonly seen: string
-  /** Its meaning. Empty if the severity is `ok`. */
+  /** What the observation means. Empty if the severity is `ok`. */
   readonly why: string
   /** The remedy. Empty if the severity is `ok`. */
   readonly remedy: string

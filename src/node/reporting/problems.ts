@@ -28,7 +28,7 @@ export interface ProblemOptions {
   readonly afterMs?: number | undefined
   /** The problem expires after this time unless it is raised again, for owners that cannot detect its end. */
   readonly lastsMs?: number | undefined
-  /** For how long it has lasted already. */
+  /** How long the problem has already lasted. */
   readonly ageMs?: number | undefined
 }
 
@@ -44,7 +44,7 @@ export const KIND_ENTRIES_MAX = 1_024
 const ENTRIES_MAX = 8_192
 /** The code of the problem that stands in for all that exceeded the limits. */
 const OMITTED = 'problems-omitted'
-/** Further problems with the same code are listed last, so that they do not push other codes out of a status message. */
+/** Beyond this many problems with one code, the rest are listed last, so that they do not push other codes out of a status message. */
 const PROMINENT_MAX = 16
 
 interface Entry {
@@ -65,7 +65,7 @@ export interface WithProblems {
 
 /** The problems of one node, over all its starts and stops. */
 export class Problems {
-  /** Called after each change. It must not call back at once. */
+  /** Called after each change. The callback must not call this object synchronously. */
   onChange: () => void = () => {}
   readonly #now: () => number
   /** The problems by owner and code. This object itself owns those about lost data. */
@@ -84,7 +84,7 @@ export class Problems {
     this.#now = now
   }
 
-  /** Begins a problem, or changes its text. @returns a function that ends it, but no later one with the same topic. */
+  /** Begins a problem, or changes its text. @returns a function that ends it, without affecting a later problem with the same topic. */
   raise(owner: object, code: string, text: string, options: ProblemOptions = {}): () => void {
     const entry = this.#put(owner, { code, text, count: null }, options)
     return () => {
@@ -99,7 +99,7 @@ export class Problems {
     this.#remove((entry) => key === undefined || entry.topic === key, owner, code)
   }
 
-  /** Ends the problems of an owner with a code, except those with these topics. */
+  /** Ends the problems that have this owner and code, except those whose topic is in `topics`. */
   keep(owner: object, code: string, topics: readonly string[]): void {
     const keys = topics.map(keyOf)
     this.#remove((entry) => !keys.includes(entry.topic), owner, code)
@@ -135,7 +135,7 @@ export class Problems {
     this.#put(this, { code, text, count }, { ...options, lastsMs: LOSS_MS - options.ageMs })
   }
 
-  /** The worst first, and of equal ones the oldest. */
+  /** The current problems, sorted by severity (worst first) and then by age (oldest first). */
   list(): Problem[] {
     const now = this.#now()
     const ranked = [...this.#kinds()].flatMap((kind) =>

@@ -29,7 +29,7 @@ export interface WarningOptions extends Omit<ProblemOptions, 'topic' | 'lastsMs'
 }
 
 const MINUTE_MS = 60_000
-/** An event that may repeat is a problem for this time after its last occurrence. */
+/** How long a failure reported with warn() stays listed as a problem after its last occurrence. */
 const PASSING_MS = 50_000
 const TOPICS_MAX = 256
 const TOPIC_LENGTH_MAX = 600
@@ -83,7 +83,7 @@ export class Warnings {
     else this.#codes.get(code)?.quietUntil.delete(topic.slice(0, TOPIC_LENGTH_MAX))
   }
 
-  /** Ends all problems. Warnings are still emitted, because the last work may fail. */
+  /** Ends all problems. Warnings are still emitted afterwards, because work that is still running may fail. */
   close(): void {
     this.#isClosed = true
     this.#problems?.clear(this)

@@ -15,11 +15,11 @@ import type { NetworkKey } from './network-key.ts'
 export interface Gate {
   /** This machine, if it is listed. */
   readonly own: Device | undefined
-  /** @param salt the uuid that the node would have without a device key. @returns its uuid. */
+  /** Derives the node's uuid from the device key and `salt`. @param salt the uuid that the node would have without a device key. */
   takeSalt(salt: Uuid): Uuid
-  /** The name by which peers know this node. It has no peers while the list refuses it. */
+  /** The name by which peers know this node. While the list refuses this machine, it has no peers and this returns `given`. */
   ownName(given: string): string
-  /** The peer machine asks this for each peer. @returns undefined if the peer is refused. */
+  /** Harmony calls this for each peer to get its verified identity. @returns undefined if the peer is refused. */
   readonly identify: (claim: Claim | undefined, given: string) => Identity | undefined
   isRevoked(device: string): boolean
   /** Calls back after each change of the list, in a later event loop turn. @returns a function that ends this. */
@@ -27,7 +27,7 @@ export interface Gate {
   prepare(ciphers: Ciphers): void
   /** Adds the proofs of both devices to the options of CURVE. */
   guard(options: Guarded, side: Side, terms?: Terms): Guarded
-  /** The result of a handshake with another node. Simulations need that without a handshake. */
+  /** Computes the result of a handshake with another node's gate, for simulations that skip the real handshake. */
   meet(other: Gate | undefined): { readonly claim?: Claim | undefined; readonly refusal?: Refusal }
   /** Makes nodes that use this copy of the network key the same device as this one. @param via what such a node is a proxy for. */
   lend(key: NetworkKey, via: Via | undefined): void
@@ -35,7 +35,7 @@ export interface Gate {
 
 /** What the owner of a connection adds to its handshake. Only nodes with a device key use it. */
 export interface Terms {
-  /** Whether the other side names the uuid of its node. */
+  /** Whether this is a connection between peers, in which the other side states the uuid of its node. */
   readonly isContact?: boolean
   /** Whether the other side has the rights for this connection. It is asked again after each change of the list. */
   permits?(holder: KeyHolder): boolean
@@ -45,12 +45,12 @@ export interface Terms {
 /** The ERROR of a refusal is not encrypted, so this text contains no names. */
 export const LIST_REFUSAL = 'the list of devices refuses this connection'
 
-/** Whether the reason for the end of a connection is that either side has refused it by the list. */
+/** Whether a close reason says that the device list of either side refused the connection. */
 export function isRefusalOfList(reason: string | null): boolean {
   return reason?.includes(LIST_REFUSAL) ?? false
 }
 
-/** For how long a refusal is a problem. Refused nodes dial at least once a minute. */
+/** How long a refusal stays listed as a problem. A refused node redials at least once a minute, which renews the problem. */
 export const REFUSED_MS = 150_000
 
 /** The options of CURVE that a gate changes. */

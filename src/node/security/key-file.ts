@@ -15,7 +15,7 @@ interface Place {
 }
 
 const SECRET = '_secret'
-/** The dates of files come from a coarse clock, which is up to this much behind. */
+/** How far file timestamps may lag, because they come from a coarse clock. */
 const FILE_CLOCK_MS = 20
 
 /** The file from which a key was read, if that is a regular file. */
@@ -68,7 +68,7 @@ export function saveEnd({ storage }: Machine, key: NetworkKey): void {
   const path = paths.get(key)
   if (path === undefined) return
   try {
-    // The file may have got another key since.
+    // Leave the file alone if its key was replaced since it was read.
     if (read(storage, path)?.key.format() !== key.format()) return
     writeKeyFile(storage, path, withoutFormer(key))
   } catch (error) {
@@ -77,7 +77,7 @@ export function saveEnd({ storage }: Machine, key: NetworkKey): void {
   }
 }
 
-/** Saves a key. Of a pair of files it replaces both, because C Zyre would go on reading the old key. */
+/** Saves a key. If the path belongs to a CZMQ file pair, both files are replaced, or C Zyre would keep reading the old key. */
 export function writeKeyFile(storage: Storage, path: string, key: NetworkKey): void {
   const { folder, name } = placeOf(storage, path)
   if (!(key instanceof NetworkKey)) throw new UsageError('key has to be a NetworkKey')
@@ -89,7 +89,7 @@ export function writeKeyFile(storage: Storage, path: string, key: NetworkKey): v
   if (isPublic) folder.write(base, formatPublic(key))
 }
 
-/** @throws UsageError if the path is none. */
+/** Splits a path into its folder and file name. @throws UsageError if it is not a valid path. */
 export function placeOf(storage: Storage, path: string): Place {
   if (typeof path !== 'string' || path === '')
     throw new UsageError('the path of the file has to be a string that is not empty')
@@ -120,7 +120,7 @@ function hasSecret(text = ''): boolean {
   return fieldsOf(text).has('curve/secret-key')
 }
 
-/** Files that cannot be read, such as those with too long a name, are not ours to replace. */
+/** Whether a file contains a public key. False if it is unreadable, as with too long a name, so that it is not replaced. */
 function isCertificate(folder: Folder, name: string): boolean {
   try {
     return fieldsOf(folder.read(name) ?? '').has('curve/public-key')

@@ -6,11 +6,11 @@ import { KEY_BYTES } from '../../../protocol/security/curve.ts'
 import { isRandom } from '../../base/secret-redaction.ts'
 import { UsageError } from '../../errors.ts'
 
-/** A field, or the name of the section that begins with it. */
+/** Matches a field of a key file, and the section name before it, if any. */
 const FIELD = /(?:(curve|former)\s*)?(public-key|secret-key|until)\s*=\s*["']*([^\s"']*)/g
 const KEY_FIELD = /(?:public|secret)-key\s*=/
 
-/** The field of a key whose nodes need a device key too. */
+/** The key file field that says that nodes with this network key also need a device key. */
 export const DEVICE_FIELD = 'lyre/device-key'
 /** The id of the network. */
 export const ID_FIELD = 'lyre/network'
@@ -20,7 +20,7 @@ export function fieldsOf(given: string): ReadonlyMap<string, string> {
   const text = plainOf(given)
   const exact = decodeCertificate(text)
   if (exact.has('curve/secret-key')) return exact
-  // In a single line, the first comment would hide everything.
+  // Keep comments if the text has lost its line breaks, because its first `#` would comment out everything.
   const lines = text.trim().split(/[\r\n]/)
   const kept = lines.length > 1 ? lines.filter((line) => !/^\s*#/.test(line)) : lines
   const words = kept.join(' ').replace(/\s+/g, ' ')
@@ -41,14 +41,14 @@ export function looksLikeKey(text: string): boolean {
   return KEY_FIELD.test(plainOf(text)) || isBareKey(text)
 }
 
-/** Whether a text is the 40 characters of a public or secret key. Many paths are valid Z85 too, but have none of its rare signs. */
+/** Whether a text is a bare 40-character public or secret key. Many paths are valid Z85 too, so it must contain a rare Z85 symbol. */
 export function isBareKey(given: string): boolean {
   const text = given.trim()
   const isZ85 = text.length === 40 && decodeZ85(text)?.length === KEY_BYTES
   return isZ85 && /[^\w./:-]/.test(text) && isRandom(text)
 }
 
-/** A file with a key as its name would show the key to everybody. @throws UsageError if the path is a key. */
+/** Rejects a key given as a path, because the file name would reveal it to everybody. @throws UsageError if the path looks like a key. */
 export function refuseKey(what: string, path: string): void {
   if (looksLikeKey(path)) throw new UsageError(`${what} has to be a path, but looks like a key`)
 }
@@ -69,7 +69,7 @@ const ESCAPES: ReadonlyMap<string, string> = new Map([
   ['t', '\t'],
 ])
 
-/** Escapes may have been escaped again. Word processors curl quotes. */
+/** Undoes backslash escapes, even repeated ones, and straightens the curly quotes of word processors. */
 function unescaped(text: string): string {
   return text
     .replace(/\\+(?:u([\da-f]{4})|([nrt]))?/g, (_, code?: string, letter = '') =>

@@ -29,7 +29,7 @@ export interface SecurityDiagnostics {
   readonly formerMsLeft: number | null
   /** The public half of the key before the last rotation, while the key file has it. */
   readonly formerPublicKey: string | null
-  /** Stays when the key is rotated. Null for a key of CZMQ or of an earlier Lyre. */
+  /** Identifies the network, even across key rotations. Null for a key of CZMQ or of an earlier Lyre. */
   readonly networkId: string | null
 }
 
@@ -41,14 +41,14 @@ export type OutsiderKind = 'open' | 'sealed' | 'other-key'
 
 /** Remembers across restarts that a former key has expired. The state folder of a node implements it. */
 export interface EndedKeyStore {
-  /** Where the disk has the folder. It also keeps the list of devices. */
+  /** The path of the state folder on the host's disk. The device list is saved there too. */
   readonly diskPath?: string
-  /** The public half of the last former key that has ended. */
+  /** The public half of the most recently expired former key. */
   readonly endedKey: string | undefined
   endKey(publicKey: string): void
 }
 
-/** The last connection to an endpoint, while some members still have the former key. */
+/** The last dial to an endpoint, and the index of the key pair that it tried. Used while some members still have the former key. */
 interface Attempt {
   readonly client: CurveClient
   readonly index: number
@@ -58,7 +58,7 @@ type DatedPair = KeyPair & Pick<DatedKey, 'until'>
 
 const ATTEMPTS_MAX = 4_096
 
-/** The membership that has lent each copy of a key. */
+/** Maps each key copy from lendKey() to the membership that lent it. */
 const lenders = new WeakMap<NetworkKey, Membership>()
 
 /** What the connections of a node need to know about its network. */
@@ -75,7 +75,7 @@ export class Membership<OwnGate extends Gate = Gate>
   /** The key pairs of the network, the current one first. */
   #pairs: readonly DatedPair[] = []
   readonly #state: EndedKeyStore | undefined
-  /** When the former key ends at the latest, on the clock that cannot go back. */
+  /** The latest time at which the former key expires, on the monotonic clock. */
   #formerEndsAt = Number.POSITIVE_INFINITY
   readonly #attempts = new Map<string, Attempt>()
 
@@ -100,7 +100,7 @@ export class Membership<OwnGate extends Gate = Gate>
   }
 
   /**
-   * The key for another node in this process. That node is the same device, shares its list, and ends a former key with this one.
+   * Copies the key for another node in this process. That node shares this node's device, device list and former-key expiry.
    * @returns undefined in an open network.
    */
   lendKey(via?: Via): NetworkKey | undefined {
@@ -121,7 +121,7 @@ export class Membership<OwnGate extends Gate = Gate>
     return current === undefined ? this.#key?.publicKey : encodeZ85(current.publicKey)
   }
 
-  /** The same as bytes. Available after prepare(). */
+  /** `publicKey` as bytes. Available after prepare(). */
   get publicKeyBytes(): Uint8Array | undefined {
     return this.#pairs[0]?.publicKey
   }
@@ -150,7 +150,7 @@ export class Membership<OwnGate extends Gate = Gate>
     this.#valid()
   }
 
-  /** Notices the end of the former key also while no member connects. */
+  /** Drops the former key when it expires, even if no connection triggers that check. */
   handleTimeout(): void {
     this.#valid()
   }
@@ -234,7 +234,7 @@ export class Membership<OwnGate extends Gate = Gate>
     return this.#ciphers
   }
 
-  /** The pairs that count now. A former one is dropped for good at its end, so that no clock can bring it back. */
+  /** The key pairs that are valid now. An expired former pair is dropped for good, so that setting the clock back cannot revive it. */
   #valid(): readonly DatedPair[] {
     const [, former] = this.#pairs
     if (former === undefined || this.#msLeftOf(former) > 0) return this.#pairs

@@ -32,9 +32,9 @@ const COMMENTS = [
   'Whoever has this file can read and say everything there.',
 ]
 
-/** The secrets of a key, the current one first. A key itself never shows them, for example in a log. */
+/** The secrets of a key, the current one first. They are private fields of the key, so that logging it does not reveal them. */
 export let secretsOf: (key: NetworkKey) => readonly DatedKey[]
-/** Whether the key belongs to a device in an enforced list. Its text keeps this flag, so that a copy cannot bypass the rules by mistake. */
+/** Whether the key belongs to a device in an enforced list. The key file stores this flag, so a copy cannot bypass the rules by mistake. */
 export let needsDeviceKey: (key: NetworkKey) => boolean
 let keyOf: (keys: readonly DatedKey[], isOfDevice?: boolean) => NetworkKey
 
@@ -110,7 +110,7 @@ export function formatPublic({ publicKey }: NetworkKey): string {
   return encodeCertificate(comments, { curve: { 'public-key': publicKey } })
 }
 
-/** The content of a key file for a newcomer. Of a former key it has the public half only, because the newcomer may never have had it. */
+/** The key file text for a newcomer. It omits the secret half of a former key, which the newcomer may never have had. */
 export function formatForNewcomer(key: NetworkKey): string {
   const [current, former] = secretsOf(key)
   const own = { ...sectionOf(current as DatedKey), curve: keyFields(current as DatedKey) }
@@ -121,7 +121,7 @@ export function formatForNewcomer(key: NetworkKey): string {
 
 /**
  * Reads the result of formatForNewcomer().
- * @param own the key that the newcomer had before. If the network still accepts it, so does the newcomer, for the same time.
+ * @param own the newcomer's previous key. If the network still accepts that key, the result does too, until the same time.
  */
 export function parseAsNewcomer(text: string, own: NetworkKey | undefined): NetworkKey {
   const key = NetworkKey.parse(text)
@@ -172,7 +172,7 @@ function explainMissing(text: string, fields: ReadonlyMap<string, string>): stri
   if (fields.has('curve/public-key')) {
     return 'this is a public certificate, without a secret-key: members need the secret one'
   }
-  // The public half looks the same, and everybody could join a network that is sealed with it.
+  // Refuse a bare key: it could be the public half, which looks the same, and anybody could join a network sealed with that.
   if (isBareKey(text)) return 'this is only half of a key: give the whole text of the key file'
   return 'this is no network key: a key file has the lines public-key and secret-key'
 }

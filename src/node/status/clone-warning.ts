@@ -19,12 +19,12 @@ interface CloneHandlers {
   readonly warn: (warning: WarningEvent) => void
 }
 
-/** Warns once after each start. */
+/** Warns of peers that have this node's stable id, once per start. */
 export class CloneWarning implements NodePart {
   readonly #state: StateFolder
   readonly #handlers: CloneHandlers
   #hasWarned = false
-  /** The clones for the next report(). */
+  /** The names of the clones that the next report() warns of. */
   #clones: string[] = []
 
   constructor(state: StateFolder, handlers: CloneHandlers) {

@@ -1,4 +1,4 @@
-// The problem `peer-restarting`: a program that a service manager starts again and again looks healthy most of the time.
+// Detects crash loops (`peer-restarting`). A program that a service manager keeps restarting would otherwise mostly look healthy.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'

@@ -23,7 +23,7 @@ export class DeliveryProblems implements NodePart {
   readonly #stalls: () => Jam[]
   readonly #warn: (warning: WarningEvent) => void
   #topics: readonly string[] = []
-  /** The names of peers that have exited, because their messages are dropped later. */
+  /** The names of exited peers, kept to report their queued messages, which are only dropped later. */
   readonly #names = new RecentMap<Uuid, string>(NAMES_MAX)
 
   constructor(problems: Problems, jams: () => Jam[], warn: (warning: WarningEvent) => void) {
@@ -56,7 +56,7 @@ export class DeliveryProblems implements NodePart {
     this.#problems.lose('messages-lost', count, textOf, { subject: name, severity: 'warning' })
   }
 
-  /** The node calls this at least once a second while it has peers. */
+  /** Raises `contact-stuck` for stalled sessions. The node calls this at least once a second while it has peers. */
   report(): void {
     const jams = this.#stalls()
     const before = this.#topics

@@ -23,13 +23,13 @@ export interface Diagnostics {
   readonly groups: readonly string[]
   /** The interfaces that the node uses and those that it does not, with reasons. Null unless started. */
   readonly interface: InterfaceChoice | null
-  /** Null unless started, and with `beacon: false`. */
+  /** Null if the node is not started, or has `beacon: false`. */
   readonly beacon: BeaconDiagnostics | null
-  /** Null unless started, and without `gossipBind` or `gossipConnect`. */
+  /** Null if the node is not started, or has neither `gossipBind` nor `gossipConnect`. */
   readonly gossip: GossipDiagnostics | null
-  /** One entry for each interface. Null unless started, and without `mdns`. */
+  /** One entry for each interface. Null if the node is not started, or `mdns` is off. */
   readonly mdns: readonly MdnsDiagnostics[] | null
-  /** One entry for each subnet. Null unless started, and without `scan`. */
+  /** One entry for each subnet. Null if the node is not started, or `scan` is off. */
   readonly scan: readonly ScanDiagnostics[] | null
   /** Null in an open network. */
   readonly security: SecurityDiagnostics | null
@@ -37,10 +37,7 @@ export interface Diagnostics {
   readonly identity: StateDiagnostics | null
   /** Empty unless started. */
   readonly seeds: readonly SeedDiagnostics[]
-  /**
-   * All known peers, entered or not. `backlogBytes` is how much the node has written for the peer that has not left this
-   * machine.
-   */
+  /** All known peers, entered or not. `backlogBytes` counts the bytes that were written for the peer but have not left this machine. */
   readonly peers: readonly (PeerDiagnostics & { readonly backlogBytes: number })[]
   /** The log of the node, and the collectors that get it. */
   readonly log: LogDiagnostics

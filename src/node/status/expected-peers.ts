@@ -9,7 +9,7 @@ import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import { KIND_ENTRIES_MAX, LOSS_MS } from '../reporting/problems.ts'
 import type { Expected, MissingPeers } from './missing-peers.ts'
 
-/** Short-lived peers such as `lyre` commands have left after this time, so they are not saved. */
+/** The delay before a new peer is saved, so that short-lived peers such as `lyre` commands are left out. */
 const SETTLED_MS = 10_000
 /** The pause between two writes grows with the uptime, up to this time, so that peers that come and go do not wear out the SD card. */
 const PAUSE_MS_MAX = 600_000
@@ -63,7 +63,7 @@ export class ExpectedPeers implements NodePart {
     this.#saveAt = now + PAUSE_MS_MAX
   }
 
-  /** Remembers the peers before they exit, because one may have died a moment ago, or may not come back from a shared reboot. */
+  /** Snapshots the expected peers before our goodbye, because one may have just died, or may not come back from a shared reboot. */
   leave(): void {
     if (this.#startedAt !== undefined) this.#last = this.#missing.expected(this.#clock.now())
   }

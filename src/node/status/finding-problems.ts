@@ -10,12 +10,12 @@ import type { Diagnostics } from './diagnostics.ts'
 import { findingsOf } from './findings.ts'
 
 const CHECK_MS = 10_000
-/** Longer than CHECK_MS, so a finding has to persist over two checks. */
+/** How long a finding must persist to become a problem. Longer than CHECK_MS, so that it spans two checks. */
 const AFTER_MS = 15_000
 /** An unreachable node counts only while its beacons arrive or its gossip lease is valid. Otherwise it may just be gone. */
 const BEACON_MS_MAX = 5_000
 
-/** The findings that count although they are not of the severity `problem`. The others only explain why a node has no peers. */
+/** The findings below severity `problem` that are raised all the same. Other such findings only explain why a node has no peers. */
 const SEVERITIES: ReadonlyMap<FindingCode, Problem['severity']> = new Map([
   ['state-copied', 'problem'],
   ['inbox-failed', 'warning'],

@@ -1,10 +1,10 @@
-// Emits the event `heard` when a quiet peer is heard again. Harmony has no effect for that, because it would cost a check per read.
+// Emits `heard` when an evasive or silent peer is heard again. Harmony does not report this, because it would cost a check per read.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { HeardEvent, LyreEvent } from '../reporting/events.ts'
 
-/** The peers that the application takes for evasive or silent. */
+/** Tracks the peers that were last reported to the application as evasive or silent. */
 export class QuietPeers {
   readonly #uuids = new Set<Uuid>()
   readonly #peerOf: (uuid: Uuid) => Peer | undefined

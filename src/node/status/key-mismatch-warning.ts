@@ -9,7 +9,7 @@ import { isRefusalOfList, REFUSED_MS } from '../security/gate.ts'
 import type { Membership, OutsiderKind } from '../security/membership.ts'
 import { ofOutsider } from './findings/key-mismatches.ts'
 
-/** Anybody can forge beacons from many addresses. */
+/** The most addresses to warn of, because anybody can forge beacons from many addresses. */
 const OUTSIDERS_MAX = 16
 /** The delay keeps a short-lived command with the wrong key from raising a problem. */
 const LASTING = { afterMs: 15_000, lastsMs: 10_000 }
@@ -19,7 +19,7 @@ const WORDS: Readonly<Record<OutsiderKind, string>> = {
   'other-key': 'has another network key than this node',
 }
 
-/** Warns once for each address. */
+/** Warns of nodes that the network key keeps out, once for each address. */
 export class OutsiderWarning implements NodePart {
   readonly #membership: Membership
   readonly #problems: Problems

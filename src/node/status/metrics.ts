@@ -260,7 +260,7 @@ const OUTCOMES = ['up', 'lost', 'refused'] as const
 const NO_LABELS: MetricLabels = {}
 
 const ROUND_TRIP_BOUNDS_MS = [0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 5_000]
-/** The lowest bound is 1 because timers of Node.js have a resolution of a millisecond. */
+/** The histogram buckets for timer lag. The lowest is 1 ms, the resolution of Node.js timers. */
 const LAG_BOUNDS_MS = [1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 5_000]
 
 /** Counts values by size. */
@@ -268,7 +268,7 @@ export class Histogram {
   readonly #bounds: readonly number[]
   readonly #counts: number[]
   #sum = 0
-  /** Since the last take(). */
+  /** The smallest value since the last take(). */
   #min = Number.POSITIVE_INFINITY
   #max = 0
   /** Totals at the last take(). */
@@ -327,7 +327,7 @@ export class Meter implements NodePart {
   readonly #links = new Map<string, number>()
   readonly #roundTrips = new Histogram(ROUND_TRIP_BOUNDS_MS)
   readonly #lags = new Histogram(LAG_BOUNDS_MS)
-  /** By peer. Undefined until the first call of metrics(), because a node in a large mesh has many peers. */
+  /** Round-trip times by peer. Not collected until the first call of metrics(), because a node in a large mesh has many peers. */
   #roundTripsByPeer: Map<Uuid, Histogram> | undefined
   /** Totals at the last status(). */
   #reported = { sent: 0, received: 0, dropped: 0 }

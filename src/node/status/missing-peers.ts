@@ -12,9 +12,9 @@ import { KIND_ENTRIES_MAX, LOSS_MS, type Problems } from '../reporting/problems.
 import { CrashLoops } from './crash-loops.ts'
 import { isNameless, ownedId } from './peer-identity.ts'
 
-/** A service manager starts a program again within this time. */
+/** How long a peer must be gone to count as missing. A service manager restarts a program within this time. */
 const MISSING_AFTER_MS = 10_000
-/** After a power cut, all machines have booted and met within this time. */
+/** How long to wait for the peers of an earlier start. After a power cut, all machines have booted and met within this time. */
 const BOOTED_MS = 120_000
 
 const REASONS = {
@@ -31,7 +31,7 @@ export interface Expected {
   /** The id of its device, if it has one. */
   readonly device?: string | undefined
   readonly isVisitor: boolean
-  /** Whether other nodes have its name. */
+  /** Whether other nodes have the same name. */
   readonly isTwin: boolean
   /** For how long it has been missing. Null if it is here, or may still be booting. */
   readonly missingMs: number | null
@@ -43,7 +43,7 @@ interface Absence extends Omit<Expected, 'missingMs'> {
   /** Undefined if only an earlier start has seen the node. */
   readonly uuid: Uuid | undefined
   readonly beganAt: number
-  /** Until then it may still be booting. */
+  /** Until this time, the node may still be booting and is not reported as missing. */
   readonly awaitedUntil?: number
 }
 
@@ -53,7 +53,7 @@ interface Newcomer {
   enteredAt: number
 }
 
-/** What the part needs of its node. */
+/** What MissingPeers needs of its node. */
 export interface MissingPeersNode {
   peers(): Peer[]
   peer(uuid: Uuid): Peer | undefined
@@ -74,7 +74,7 @@ export class MissingPeers implements NodePart {
   readonly #loops: CrashLoops
   /** By stable id and device, or else by uuid. */
   readonly #absences = new Map<string, Absence>()
-  /** The peers with an unknown id that replaced no missing node, in the order in which they entered. */
+  /** The peers that entered with an unknown id and replaced no missing node, oldest first. */
   readonly #newcomers = new Map<Uuid, Newcomer>()
   readonly #ids = new RecentMap<string, true>(KIND_ENTRIES_MAX)
   /** The present peers that are silent, with the keys of their absences. A peer that was replaced has no absence. */
@@ -93,7 +93,7 @@ export class MissingPeers implements NodePart {
     this.#loops = new CrashLoops(problems)
   }
 
-  /** The installed nodes that are here or missing. */
+  /** The nodes with a stable id, whether they are present or missing. */
   expected(now: number): Expected[] {
     const here = this.#node.peers().filter(isWatched)
     const present = here
@@ -194,7 +194,7 @@ export class MissingPeers implements NodePart {
     const known = this.#absences.get(keyOf(peer))
     if (successor !== undefined)
       this.#loops.handleReturn({ uuid, ...identityOf(peer) }, successor, now)
-    // A successor has replaced it, now or while it was silent.
+    // Record no absence if a successor has replaced the peer, now or while it was silent.
     if (successor !== undefined || (this.#silent.has(uuid) && known === undefined)) {
       this.#silent.set(uuid, uuid)
       return
@@ -234,7 +234,7 @@ export class MissingPeers implements NodePart {
     const follows = (one: Newcomer) =>
       one.enteredAt > since &&
       canReplace(identityOf(one.peer), { name, id, isVisitor, isTwin: false })
-    // The next run may have exited too.
+    // Also search the newcomers, because the restarted program may already have exited again.
     const successor = others.findLast(isSame) ?? [...this.#newcomers.values()].find(follows)?.peer
     const newcomer = successor && this.#newcomers.get(successor.uuid)
     if (newcomer !== undefined) newcomer.enteredAt = enteredAt
@@ -283,8 +283,8 @@ function keyOfAbsence({ uuid, id, device }: Absence): string {
 }
 
 /**
- * Whether a new peer can be a missing node. A new SD card gives a node another id, which is ambiguous if several nodes share its name. A
- * node whose machine was paired meanwhile has the same id on another device.
+ * Whether a new peer can be the missing node of the same name. Its device may differ, as after pairing the machine. Its id may differ, as
+ * after a new SD card, unless several nodes share that name.
  */
 function canReplace(
   { name, id, isVisitor }: Identity,

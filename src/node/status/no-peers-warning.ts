@@ -14,7 +14,7 @@ interface LonelyNode {
   readonly settings: { readonly lonelyAfterMs: number }
 }
 
-/** Warns once each time that the node has lost its last peer, or found none. */
+/** Warns once for each period in which the node has no peers. */
 export class LonelyWarning implements NodePart {
   readonly #node: LonelyNode
   readonly #handlers: {

@@ -8,7 +8,7 @@ export type NodeCondition = 'here' | 'evasive' | 'silent' | 'asleep' | 'crashed'
 
 /** The state of the node on one machine. */
 export interface NodeFacts {
-  /** As in findings and traces. The next node on the same machine has another name. */
+  /** The node's name, as used in findings and traces. The next node on the same machine gets another name. */
   readonly name: string
   readonly condition: NodeCondition
   readonly uuid: string
@@ -23,7 +23,7 @@ export interface LastingFault {
   readonly text: string
   /** When it ends by itself. */
   readonly untilAt?: number
-  /** Machines that cannot reach those on another side. A single side is cut off from all others. */
+  /** Groups of machines that cannot reach each other. If there is only one group, it is cut off from all other machines. */
   readonly sides?: readonly (readonly string[])[]
   /** Whether the sides are those of a partition. A stall also has sides. */
   readonly isPartition?: boolean

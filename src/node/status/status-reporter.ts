@@ -77,7 +77,7 @@ export class StatusReporter {
       this.#timer.by(Math.max(this.#node.clock.now(), this.#sentAt + INTERVAL_MS))
   }
 
-  /** @param isKnown whether a peer has already received our wall clock. */
+  /** Resends the status if the wall clock has jumped. @param isKnown whether a peer has already received our wall clock. */
   #watchClock(isKnown: boolean): void {
     const { clock } = this.#node
     const offsetMs = clock.wall() - clock.now()

@@ -27,7 +27,7 @@ export interface PeerStatus {
   readonly version: string | null
   /** The version of Lyre that it runs, such as `0.5.0`. Null unless it is `known`. */
   readonly lyreVersion: string | null
-  /** How many peers it had when it answered, without newcomers and evasive ones. */
+  /** How many peers it had when it answered, not counting new or evasive peers. */
   readonly peerCount: number
   /** The worst first. */
   readonly problems: readonly Problem[]
@@ -54,7 +54,7 @@ export interface WatchingNode {
   surface(error: unknown): void
 }
 
-/** The one release that answers, and does not name its version. */
+/** The version to assume if a status names none. This is the only release that sends a status without its version. */
 const VERSION_WITHOUT_FIELD = '0.4'
 const NOTHING = {
   uptimeMs: null,
@@ -96,7 +96,7 @@ export class StatusWatch extends EventEmitter<StatusWatchEvents> {
     }
   }
 
-  /** Peers stop sending their status when the last watch of the node is closed. It is idempotent. */
+  /** Closes this watch, and is idempotent. Peers stop sending their status once the node's last watch is closed. */
   close(): void {
     this.#close()
   }

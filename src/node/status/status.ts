@@ -13,7 +13,7 @@ import type { MetricSource } from './library-metrics.ts'
 
 /** Limits the writes, so that a flood of losses does not wear out the SD card. */
 const SAVE_INTERVAL_MS = 60_000
-/** Short-lived peers such as `lyre` commands have left after this time, so they are not counted. */
+/** Only peers that have been present this long are counted, which leaves out short-lived ones such as `lyre` commands. */
 const SETTLED_MS = 10_000
 
 /** The problems about lost data. The stamp is the instant at which their `ageMs` was measured. */

@@ -8,7 +8,7 @@ const CODE = 'disk-volatile'
 const REMEDY =
   'use a folder on a disk, or turn off the overlay file system. If you mean it, set allowVolatile (--allow-volatile)'
 
-/** The parts of a node that decide which folders are checked. */
+/** What VolatileFolders needs of its node. */
 interface Saver {
   readonly host: Pick<Host, 'disk'>
   readonly settings: { readonly allowVolatile: boolean }
@@ -48,7 +48,7 @@ export class VolatileFolders implements NodePart {
     return () => warnings.close()
   }
 
-  /** Checks the state folder. If that is on a disk, `inner` can still be a link or a mount that is not. */
+  /** Checks the state folder, and then its subfolder `inner`, which may be a link or a mount into memory even if the rest is on disk. */
   async checkState(inner?: string): Promise<void> {
     for (const path of [this.#statePath, inner]) {
       if (path === undefined) return

@@ -18,7 +18,7 @@ export interface WireMoment {
   readonly time: number
   /** The uuid of this node. */
   readonly node: Uuid
-  /** Above 0, this node dialled the connection and sends over it. Below 0, it accepted the connection and receives over it. */
+  /** Positive if this node dialled the connection and sends over it. Negative if it accepted the connection and receives over it. */
   readonly connection: ConnectionId
   /** The node at the other end, or null while it is unknown. */
   readonly peer: Uuid | null
@@ -93,7 +93,7 @@ export class WireReporter implements NodePart {
         break
       case 'up':
         this.#read.delete(connection)
-        // The node that dialled names its own uuid.
+        // On an accepted connection, the handshake carries the uuid of the node that dialled.
         if (change.uuid !== undefined) this.#peers.set(connection, change.uuid)
         this.#reportLink(connection, type, null)
         break

@@ -7,14 +7,14 @@ import type { Link } from './link.ts'
 import { PingNumbers } from './ping-nonces.ts'
 
 /**
- * A peer is asked after this many bytes, or after a quarter of `keptBytesMax` if that is less. Each request costs both sides a
- * system call and a turn: with one for each 128 KiB, small messages take a twentieth longer.
+ * A confirmation is requested after this many bytes, or after a quarter of `keptBytesMax` if that is less. Each request costs both sides a
+ * system call and an event loop turn: with one per 128 KiB, small messages take 5 % longer.
  */
 const LINK_BYTES = 1_048_576
 const KEPT_SHARE = 4
 /**
- * All links together may write this many bytes between two requests, because memory that can be used again soon is faster than new
- * memory. A single link may always write the other number.
+ * All links together may write this many bytes between two requests, because reusing memory soon is faster than allocating more. A link's
+ * share is never below LINK_BYTES_MIN.
  */
 const TOTAL_BYTES = 8_388_608
 const LINK_BYTES_MIN = 131_072
@@ -37,7 +37,7 @@ export class ConfirmationRequests {
     return link.resumable && link.unaskedBytes >= Math.min(this.#linkBytes, shareBytes)
   }
 
-  /** Asks behind everything that was written. */
+  /** Queues a PING that asks the peer to confirm everything written so far. */
   send(link: Link, mailbox: Mailbox | undefined): void {
     link.ask(this.#numbers.next(), this.#clock.now(), mailbox)
   }

@@ -2,13 +2,13 @@
 
 import { NetworkError } from '../../errors.ts'
 
-/** Ports to try for the inbox, both included; 0 lets the host choose. */
+/** The inclusive range of ports to try for an inbox. 0 lets the host choose. */
 export interface PortRange {
   readonly from: number
   readonly to: number
 }
 
-/** How many addresses keep their port. */
+/** The most addresses whose port is remembered. */
 const ADDRESSES_MAX = 32
 
 /** The ports at which a node has had its inboxes. */
@@ -17,7 +17,7 @@ export class InboxPorts {
 
   /**
    * Opens an inbox at the port that it had at this address before, or at the node's first port, or else at a free port.
-   * @throws what `open` threw for the last port, or for any other reason than that a port is taken.
+   * @throws the error of `open`: at once, unless it means that the port is taken; else after the last port.
    */
   async listen<Server extends { readonly port: number }>(
     address: string,

@@ -1,6 +1,6 @@
-// One connection of a mesh. `Link` has the data of mesh.ts about it. Subclasses carry the messages: ZmtpLink as bytes, and the
-// simulator's MessageLink as objects. A link is one object with a subclass instead of two objects, because creating the second one
-// takes 7 % of the time when many nodes come and go.
+// One connection of a mesh. `Link` holds the state that mesh.ts keeps per connection. Subclasses carry the messages: ZmtpLink as bytes, and
+// the simulator's MessageLink as objects. This uses inheritance instead of a second object per link, because creating that object takes 7 %
+// of the time when many nodes come and go.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { WireError } from '../../../protocol/base/errors.ts'
@@ -47,8 +47,8 @@ export const STRANGER_BYTES_MAX = HELLO_BYTES_MAX + 64
 /** An event of a link. Messages are separate. */
 export type LinkEvent =
   /**
-   * The handshake is done. `sequence`: an older Lyre wants to continue after this message. `agreement`: the result of the handshake
-   * about the contact, if both sides can continue one.
+   * The handshake is done. `sequence`: the message after which an older Lyre wants to resume. `agreement`: what the handshake settled about
+   * resuming the contact, if both sides support that.
    */
   | {
       readonly type: 'ready'
@@ -71,9 +71,9 @@ export interface LinkOwner {
   readonly sent: Counts
   readonly tap: Tap | undefined
   open(link: Link): void
-  /** Bytes have arrived. @returns the time, which counts for all messages in them. */
+  /** Reports that bytes have arrived. @returns the timestamp for all messages in them. */
   hear(link: Link): number
-  /** The link has taken the bytes that arrived, so its messages can be read. */
+  /** Asks the mesh to read the link's messages, after the link has buffered the new bytes. */
   read(link: Link, bytes: number, now: number): void
   drain(link: Link): void
   close(link: Link, reason: string, nobodyListens: boolean): void
@@ -92,7 +92,7 @@ export interface Dial {
 /** Creates the link of a connection. @param dial undefined if the connection was accepted. */
 export type CreateLink = (owner: LinkOwner, connection: ConnectionId, dial?: Dial) => Link
 
-/** A PING without an answer. */
+/** A PING that has not been answered yet. */
 interface Ping {
   readonly number: number
   readonly at: number
@@ -100,13 +100,13 @@ interface Ping {
   readonly position: number
   /** How many messages of the contact were written before it. */
   readonly count: number
-  /** The position of the mailbox. */
+  /** The mailbox position at the time of the PING. */
   readonly mark: Mark | undefined
 }
 
-/** The most PINGs without an answer, because the other side does not answer more at once (zmtp.md 5.3). */
+/** The most unanswered PINGs, because the other side answers no more than this at once (zmtp.md 5.3). */
 const PINGS_MAX = 16
-/** How long the other side may send without hearing that its data arrives (zmtp.md 8.7). */
+/** The longest time for which we receive data without sending a progress report back (zmtp.md 8.7). */
 const PROGRESS_MS = 1_000
 /** A read of at least this size may have been in transit for a long time. */
 const LARGE_PIECE_BYTES = 32_768
@@ -199,7 +199,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   protected abstract ping(number: number): void
   /** Queues a PONG that answers no PING. */
   protected abstract reportProgress(): void
-  /** Queues a call for the roll of the other side, or our roll. */
+  /** Queues an indirect-heartbeat command: a request for the other side's roll, or our own roll. */
   abstract sendRoll(command: RollCall | Roll): void
   /** How many bytes were queued since keep(). */
   protected abstract get position(): number
@@ -221,7 +221,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   abstract pollTimeout(): number
   /** Closes the link if the other side is late: poll() then returns `closed`. */
   abstract handleTimeout(now: number): void
-  /** Restarts the deadline, because this node was not reading. */
+  /** Restarts the deadline, because the silence came from this node not reading. */
   abstract excuse(now: number): void
 
   /**
@@ -276,7 +276,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
     }
   }
 
-  /** Applies the result of the handshake about the contact. */
+  /** Applies what the handshake settled about resuming the contact. */
   agree({ continues, token, read }: Agreement): void {
     this.resumable = true
     this.token = token
@@ -284,7 +284,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
     if (continues) this.trust()
   }
 
-  /** Lifts the limits for strangers. */
+  /** Marks the peer as known, which lifts the message size limit for strangers. */
   trust(): void {
     this.known = true
   }

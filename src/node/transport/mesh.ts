@@ -31,7 +31,7 @@ export interface MeshOptions extends LinkOptions {
   readonly unreadBytesMax: number
   /** The most unconfirmed bytes of a connection. Above it, messages stay in their mailbox. */
   readonly keptBytesMax: number
-  /** How long a peer may send without hearing that its data arrives, if that is less than a second (zmtp.md 8.7). */
+  /** The longest time for which we receive data without sending a progress report back. Capped at a second (zmtp.md 8.7). */
   readonly progressMs: number
 }
 
@@ -51,7 +51,7 @@ export interface MeshHandlers {
   mailbox(connection: ConnectionId): Mailbox | undefined
   /** @returns what a node has to prove to continue its contact over a new connection. */
   readonly contactWith: ContactWith
-  /** The mesh wrote as much to the connection as it takes. */
+  /** The mesh has written as much as the connection accepts for now. */
   written(connection: ConnectionId): void
   /** pollTimeout() is now earlier than before. */
   sooner(): void
@@ -59,9 +59,9 @@ export interface MeshHandlers {
 
 /** If a timer fires this late, the process was not running, and bytes that arrived in time may still be unread. */
 export const LATE_MS = 1_000
-/** We stop reading from a held connection after this many bytes. Until then, we notice if it closes. */
+/** A held connection is read until this many bytes are buffered, so that we notice if it closes. */
 const HELD_BYTES_MAX = 16_384
-/** Each message counts as this many bytes toward the share that its link has of a turn. */
+/** The overhead, in bytes, that each message adds to its link's read cost for the current turn. */
 const MESSAGE_COST = 512
 /** All meshes with nothing to write share this list, which never changes. */
 const NO_LINKS: Link[] = []
@@ -180,7 +180,7 @@ export class Mesh {
     for (const link of [...this.#links.values()]) this.#flush(link)
   }
 
-  /** Asks the other side by a PING of ZMTP what it has read, if it knows PING. That leaves together with the messages of this turn. */
+  /** Asks the other side with a ZMTP PING what it has read, if it supports PING. The PING is sent with this turn's messages. */
   measure(connection: ConnectionId): void {
     const link = this.#links.get(connection)
     if (link === undefined) return
@@ -274,7 +274,7 @@ export class Mesh {
         this.close(link.connection)
         continue
       }
-      // Messages that the stream does not take now stay in the mailbox until it has room, so that they take no further memory.
+      // Messages that do not fit into the stream yet stay in the mailbox until there is room, so that they use no extra memory.
       link.ending = true
       this.#flush(link)
     }
@@ -291,7 +291,7 @@ export class Mesh {
     this.#stopped?.()
   }
 
-  /** The number of connections, and how often others were refused, by reason. */
+  /** The number of connections, and the counts of refused connections by reason. */
   diagnostics(): {
     readonly connections: number
     readonly counters: Readonly<Record<string, number>>
@@ -501,7 +501,7 @@ export class Mesh {
         const { uuid, sequence, agreement: contact, claim } = event
         if (contact !== undefined) link.agree(contact)
         const { remoteAddress: address } = stream
-        // Node.js caches each address that is read, which costs memory, and only a dialled connection needs this one.
+        // Read the local address only for dialled connections, which need it. Node.js caches each address that is read, which costs memory.
         const localAddress = connection > 0 ? stream.localAddress : ''
         const answers = link.heartbeats
         const up = { type: 'up', uuid, address, answers, sequence, localAddress, contact } as const
@@ -556,7 +556,7 @@ export class Mesh {
 
   // Outgoing messages.
 
-  /** Writes everything that is queued within a turn at once, which gains more speed than any other measure (docs/adr/0003). */
+  /** Schedules one flush for all that a link queues in this turn. This batching is the largest single speedup (docs/adr/0003). */
   #schedule(link: Link): void {
     if (link.dirty) return
     link.dirty = true
@@ -646,7 +646,7 @@ export class Mesh {
   }
 }
 
-/** Moves messages from a mailbox to its link, until that has queued so many bytes. @returns whether more may wait. */
+/** Moves messages from a mailbox to its link until the link has queued `bytes`. @returns whether the mailbox may have more. */
 function fill(link: Link, mailbox: Mailbox, bytes: number): boolean {
   do {
     const command = mailbox.poll()

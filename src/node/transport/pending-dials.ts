@@ -20,7 +20,7 @@ export class PendingDials<Link> {
     this.#deadlines.delete(link)
   }
 
-  /** The process did not run, so it could not notice that a link was connected. */
+  /** Restarts all deadlines after a pause of the process, during which it could not notice completed connections. */
   excuse(now: number): void {
     for (const link of this.#deadlines.keys()) this.add(link, now)
   }

@@ -4,8 +4,8 @@ import type { Host } from '../../host/host.ts'
 
 const NUMBER_BYTES = 6
 /**
- * How many numbers are drawn at once. The system needs the same time for one number as for all: drawing single numbers took 7 %
- * of the time of a busy sender.
+ * How many nonces are generated at once. A batch takes as long as a single nonce, and generating them singly took 7 % of a busy sender's
+ * time.
  */
 const DRAWN_COUNT = 32
 

@@ -5,7 +5,7 @@ import type { Clock } from '../../host/host.ts'
 
 /** The highest cost of all connections together in one turn, in bytes. */
 const TURN_COST_MAX = 4_194_304
-/** The cost that each connection may have in any case, however many there are. */
+/** The budget per turn that each connection is guaranteed, however many connections there are. */
 const TURN_COST_MIN = 131_072
 
 /** A connection, with its cost in the current event loop turn. */
@@ -33,7 +33,7 @@ export class FairTurns<Connection extends CostedConnection> {
     this.#next = next
   }
 
-  /** Adds to the cost of a connection. Small costs do not need a turn to end, so a quiet node pays nothing for this. */
+  /** Adds to a connection's cost in this turn. The turn's end is only scheduled from TURN_COST_MIN on, so a quiet node has no overhead. */
   spend(connection: Connection, cost: number): void {
     if (connection.turn !== this.#turn) {
       connection.turn = this.#turn
@@ -59,7 +59,7 @@ export class FairTurns<Connection extends CostedConnection> {
     this.#resting.push(connection)
   }
 
-  /** A field, because a closure inside spend() would make each of its calls allocate. */
+  /** Ends the turn. It is a field, because a closure inside spend() would allocate on each call. */
   readonly #end = (): void => {
     const connections = this.#resting
     this.#resting = []

@@ -52,11 +52,11 @@ export interface ServiceConnectionHandlers {
   /** A connection has ended, for any reason. No more events follow. */
   closed(line: ServiceConnection): void
   /**
-   * The stream has room again after much data waited, or the connection is about to be closed and takes the last data now.
-   * @returns whether the owner has more data than the stream can take now. This is called again when there is room.
+   * Asks the owner for more data, because the stream has room again or the connection is about to close.
+   * @returns whether the owner has more data than the stream can take now. If so, this is called again when there is room.
    */
   drained(line: ServiceConnection): boolean
-  /** All events of this moment were reported. pollTimeout() may have changed. */
+  /** Called after each batch of events. pollTimeout() may have changed. */
   settle(now: number): void
 }
 
@@ -83,7 +83,7 @@ export interface ServiceConnection {
 
 const BACKOFF_MIN_MS = 100
 const BACKOFF_MAX_MS = 5_000
-/** After a connection that lasted this long, the pauses between dials start short again. */
+/** A connection that lasts this long resets the redial backoff. */
 const STABLE_MS = 10_000
 /** How many messages of one connection are read in a row before others get their turn. */
 const MESSAGES_AT_ONCE = 128
@@ -113,7 +113,7 @@ interface OwnConnection extends ServiceConnection {
   stream: Stream
   counts: boolean
   isOpen: boolean
-  /** Whether its handshake was done. */
+  /** Whether the handshake has completed. */
   isProven: boolean
   resting: boolean
   /** Set after drop(): closes the connection if its data does not leave in time. */
@@ -348,7 +348,7 @@ export class ServiceConnections {
     line.stream = this.#options.connect(target.endpoint, this.#handlersOf(line))
   }
 
-  /** The caller sets the stream before it does anything else. */
+  /** Creates a connection without a stream. The caller must set `stream` before anything else. */
   #create(target: KeptTarget | undefined): OwnConnection {
     const { limits, membership } = this.#options
     const { socketType, mechanism: inner } = this.#options.begin(target !== undefined)
@@ -471,7 +471,7 @@ export class ServiceConnections {
     if (this.#targets.get(target.endpoint) !== target) return
     const now = this.#host.clock.now()
     if (line.zmtp.ready && now - target.upAt >= STABLE_MS) target.failureCount = 0
-    // Many nodes lose the same endpoint at once, so they wait different times.
+    // Add jitter, because many nodes lose the same endpoint at once.
     const share = 0.5 + (this.#host.random(1)[0] ?? 0) / 0x1ff
     const waitMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** target.failureCount++)
     target.dialAt = now + waitMs * share

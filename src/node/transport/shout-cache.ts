@@ -1,6 +1,6 @@
-// Shouts to the members of a group differ only in their sequence, so a small shout is encoded once and copied. A receiver decodes
-// the name of the group only if it differs from that of the last shout. Without this, a delivery to one of 25 members took an
-// eighth longer.
+// Shouts to the members of a group differ only in their sequence number, so a small shout is encoded once and copied. A receiver decodes
+// the group name only if it differs from that of the last shout. Without these caches, each delivery in a group of 25 took an eighth
+// longer.
 
 import { ZmtpConnection, type ZmtpMessage } from '../../../protocol/zmtp/zmtp.ts'
 import {
@@ -52,7 +52,7 @@ export function encodeShout(shout: Shout, sequence: number): EncodedShout | unde
   return encoded
 }
 
-/** Reads a message. */
+/** Decodes a message, reusing the group name of the last shout if the header matches. */
 export function decodeWithGroup(message: ZmtpMessage): ZreMessage {
   const { octets, start, end, rest: content } = message
   if (isSameGroup(message)) {

@@ -53,7 +53,7 @@ export function createTraffic(): Traffic {
 
 /** Counts a message. */
 export function countMessage(counts: Counts, type: ZreMessage['type'], bytes: number): void {
-  // Most messages are whispers or shouts, and a constant name is found faster.
+  // Most messages are whispers or shouts, and a fixed property access is faster than `counts[type]`.
   const count = type === 'whisper' ? counts.whisper : type === 'shout' ? counts.shout : counts[type]
   count.messages++
   count.bytes += bytes

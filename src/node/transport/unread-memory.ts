@@ -4,7 +4,7 @@
 /** A connection, and the memory of its unread data. */
 export interface UnreadConnection {
   readonly unreadBytes: number
-  /** Its part of the sum. */
+  /** The bytes that this connection currently adds to the total in UnreadMemory. */
   countedBytes: number
   /** Since when it has had unread data without completing a message. */
   unreadSince: number | undefined
@@ -38,8 +38,8 @@ export class UnreadMemory {
 }
 
 /**
- * Chooses the connection that has had the most unread data for the longest time. Strangers go before peers. A peer that sends a
- * large message without a pause is not chosen, even if many others have a little less each.
+ * Chooses the connection to close: strangers before peers, then the highest product of unread bytes and their age. So a peer that sends a
+ * large message without a pause is not chosen, even if many others hold a little less each.
  */
 export function worstOf<Connection extends UnreadConnection>(
   first: Connection,

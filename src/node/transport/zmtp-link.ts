@@ -75,7 +75,7 @@ export function zmtpLinks(
   }
 }
 
-/** Keeps what the handshake has proved. */
+/** The handshake terms of a peer connection. They store the device claim that the handshake has proved. */
 class ContactTerms implements Terms {
   readonly isContact = true
   claim: Claim | undefined
@@ -286,7 +286,7 @@ function decodeNumber(bytes: Uint8Array): number | undefined {
 
 const PASSED: LinkEvent = { type: 'passed' }
 
-/** Writes everything that a connection has for its stream, in one call. */
+/** Writes all pending output of a ZMTP connection to its stream, in one call. */
 export function writeOutput({
   zmtp,
   stream,

@@ -22,7 +22,7 @@ export type KeysMatching<Pattern> = Pattern extends `${infer Start}*${infer Rest
   ? `${Start}${string}${KeysMatching<Rest>}`
   : Pattern
 
-/** The validators by the texts of their names, because the name in `{ 17: z.string() }` has the type of a number. */
+/** The validators with their names converted to strings, because the name in `{ 17: z.string() }` has a number type. */
 export type SchemasByText<Keys> = {
   [Name in keyof Keys as `${Name & (string | number)}`]: Keys[Name]
 }
@@ -65,7 +65,7 @@ export type PatternAt<Keys, Key> = Key extends unknown
   ? NarrowestPattern<PatternsAround<NamesOf<Keys>, Key>>
   : never
 
-/** The patterns whose validators may apply to the keys of a key or a pattern. */
+/** The patterns whose validators may apply to any key that `Pattern` matches. */
 export type PatternsAt<Keys, Pattern> =
   | PatternAt<Keys, KeysMatching<Pattern>>
   | PatternsWithin<NamesOf<Keys>, KeysMatching<Pattern>>
@@ -82,7 +82,7 @@ export type InputAt<Keys, Key> = (
 /** The type that a program reads from a key, or from the keys of a pattern. */
 export type OutputAt<Keys, Pattern> = SchemaOutput<SchemaNamed<Keys, PatternsAt<Keys, Pattern>>>
 
-/** For each of these names, an object with its keys and the type of their values. A comparison of `key` narrows `value`. */
+/** A union with one member per name, which pairs the matching keys with their value type. Checking `key` narrows `value`. */
 export type KeyedValue<Keys, Name, Missing = never> = Name extends unknown
   ? {
       readonly key: KeysMatching<Name>
@@ -107,7 +107,7 @@ export class KeyValidators {
   /** The keys and patterns, as they were given. */
   readonly patterns: readonly string[]
   readonly #ofKeys = new Map<string, StandardSchema>()
-  /** The longest comes first. */
+  /** The validators of patterns with `*`, the longest pattern first. */
   readonly #ofPatterns: { readonly pattern: string; readonly schema: StandardSchema }[] = []
 
   /** @throws UsageError if a pattern or a validator is wrong. */
@@ -179,7 +179,7 @@ export class KeyValidators {
   }
 }
 
-/** The option `schema`, as the validator of all keys. @throws UsageError if it is none. */
+/** Wraps the option `schema` as the validator of all keys. @throws UsageError if it is not a Standard Schema. */
 export function validatorsOf(schema: StandardSchema | undefined): KeyValidators | undefined {
   if (schema === undefined) return undefined
   if (isSchema(schema)) return new KeyValidators({ '*': schema })
@@ -190,12 +190,12 @@ export function validatorsOf(schema: StandardSchema | undefined): KeyValidators 
 
 const EXAMPLE = "{ limit: z.number(), 'card/*': z.string() }"
 
-/** The validators of ArkType are functions. */
+/** Whether a value is a Standard Schema. It need not be an object: ArkType's validators are functions. */
 function isSchema(value: unknown): value is StandardSchema {
   return typeof (value as StandardSchema | undefined)?.['~standard']?.validate === 'function'
 }
 
-/** Also the names of getters, because the object may be an instance of a class. */
+/** The names in `keys`, including inherited getters, because the object may be an instance of a class. */
 function namesOf(keys: KeySchemas): string[] {
   const names = new Set(Object.keys(keys))
   for (let at = Object.getPrototypeOf(keys); at !== null; at = Object.getPrototypeOf(at)) {

@@ -19,7 +19,7 @@ export interface SubscriptionsNode {
   leave(group: string): void
 }
 
-/** Checks the option `want`, or the argument of want(). @returns the different subscriptions in it. @throws UsageError */
+/** Checks the option `want`, or the argument of want(). @returns the subscriptions without duplicates. @throws UsageError */
 export function checkSubscriptions(
   given: string | readonly string[],
   node?: WarningNode,
@@ -43,11 +43,11 @@ export function checkSubscriptions(
 /** All subscriptions of one node. They add up: a key is wanted until the last subscription for it is withdrawn. */
 export class OwnSubscriptions {
   readonly #node: SubscriptionsNode
-  /** Whether the option already wants all values. Then no other subscription makes a difference, and peers need not know any. */
+  /** Whether the option `want` covers all values. Further subscriptions then change nothing, and peers need not be told of any. */
   readonly #isForAll: boolean
-  /** How often each subscription is made. */
+  /** The reference count of each subscription whose values the program sees. */
   readonly #subscriptionCounts = new Map<string, number>()
-  /** The same for the subscriptions whose values the program does not see. */
+  /** The reference count of each subscription whose values are hidden from the program. */
   readonly #unseenCounts = new Map<string, number>()
   /** How many subscriptions need each group. Long subscriptions can share one. */
   readonly #groupCounts = new Map<string, number>()
@@ -59,7 +59,7 @@ export class OwnSubscriptions {
     if (!this.#isForAll) this.#make([NO_KEY, ...subscriptions], this.#subscriptionCounts)
   }
 
-  /** The different subscriptions whose values the program sees. */
+  /** The distinct subscriptions whose values the program sees. */
   list(): readonly string[] {
     if (this.#isForAll) return [EVERY_KEY]
     return [...this.#subscriptionCounts.keys()].filter((subscription) => subscription !== NO_KEY)

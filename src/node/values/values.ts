@@ -110,7 +110,7 @@ const HEADER_BYTES_MAX = 512
 export const VALUES_CHANNEL = 'lyre/values'
 /** The beginning of the keys of Lyre's libraries. */
 const LIBRARY_PREFIX = 'lyre/'
-/** How long a stop waits for new peers to open the channel. It is half of the usual time of a stop. */
+/** How long stop() waits for new peers to open the channel: half of the default `lingerMs`. */
 const OPENING_MS = 500
 /** Seven days. */
 const KEEP_MAX_MS = 604_800_000
@@ -124,7 +124,7 @@ export class Values {
   readonly #timer: Timer
   readonly #ownSubscriptions: OwnSubscriptions
   readonly #peerSubscriptions = new PeerSubscriptions()
-  /** The subscriptions whose values the application sees. They follow #ownSubscriptions a turn later, so that want() emits no event. */
+  /** The subscriptions whose values the application sees. Copied from #ownSubscriptions a turn later, so that want() emits no event. */
   #shown: readonly string[]
   readonly #showTimer: Timer
   /** Peers with a long send queue. Changes for them are coalesced, and sent when the queue has drained. */
@@ -142,7 +142,7 @@ export class Values {
     this.#own = new OwnValues(isIn, node.messageBytesMax - HEADER_BYTES_MAX, subscriptionsOf)
     this.#timer = node.clock.timer(() => this.#forget(this.#theirs.handleTimeout(node.clock.now())))
     this.#showTimer = node.clock.timer(() => this.#show())
-    // Before the channel opens, or peers would send everything (values.md 4.2).
+    // Subscribe before the channel opens, or peers would send all their values (values.md 4.2).
     this.#ownSubscriptions = new OwnSubscriptions(node, node.subscriptions)
     this.#shown = this.#ownSubscriptions.list()
     this.#channel = node.channel(VALUES_CHANNEL)
@@ -273,7 +273,7 @@ export class Values {
     this.#notify(this.#theirs.reconsider(this.#node.clock.now()))
   }
 
-  /** Warns of each value that peers refuse. They get it all the same, and show it when a rule allows it. */
+  /** Warns of each own value that this node lacks the right to set. Peers still receive it, and show it once a rule allows it. */
   #checkOwn(): void {
     for (const { key } of this.#own.list()) this.#maySet(this.#node.self, key)
   }
@@ -311,7 +311,7 @@ export class Values {
   }
 
   #sendLast(): Promise<void> | undefined {
-    // Ignore backpressure at the stop, because all values together are small.
+    // Ignore backpressure when stopping, because all values together are small.
     const send = () => {
       for (const uuid of this.#own.pending) this.#send(uuid)
     }
@@ -348,7 +348,7 @@ export class Values {
     }
   }
 
-  /** The first values ignore backpressure, because the peer assumes that it has our whole answer once it has read our queue. */
+  /** Sends all values to a new peer, ignoring backpressure: once the peer has read our queue, it assumes that it has them all. */
   #enter({ uuid }: Peer): void {
     this.#own.handleEnter(uuid)
     this.#send(uuid)
@@ -380,7 +380,7 @@ export class Values {
     }
   }
 
-  /** Emits the values of departed peers that have ended, and resets the expiry timer. Messages never move an expiry earlier. */
+  /** Emits the expired values of departed peers, and resets the expiry timer. Messages never move an expiry earlier. */
   #forget(changes: readonly ValueChange[]): void {
     this.#timer.set(this.#theirs.pollTimeout())
     this.#notify(changes)

@@ -16,7 +16,7 @@ import { isCutOff, isOnLoopback, reachOf } from './peer-locality.ts'
 import { couldScan } from './scan.ts'
 import { fine, isThere, listOf, nameOf, secondsOf } from './text-helpers.ts'
 
-/** After how many missed beacons, and at least how long, a sender counts as gone. */
+/** A sender counts as gone after this many missed beacons, but not before MISSED_MIN_MS. */
 const MISSED_COUNT = 5
 const MISSED_MIN_MS = 5_000
 
@@ -221,7 +221,7 @@ function ofElsewhere(evidence: Evidence, beacon: BeaconDiagnostics): Finding[] {
   ]
 }
 
-/** How bad it is that beacons of a kind lead to no peer. @param alone the severity for a node without peers. */
+/** The severity of receiving beacons of a kind that leads to no peer. @param alone the severity if the node has no peers. */
 function severityOf(
   evidence: Evidence,
   beacon: BeaconDiagnostics,
@@ -230,7 +230,7 @@ function severityOf(
   const last = relevantBeacons(evidence, beacon).last[kind]
   // Old beacons do not explain the current state.
   if (last === undefined || isOver(beacon, last.msAgo)) return 'note'
-  // A developer may run all nodes on one laptop, beside the network of somebody else.
+  // With only local peers it is just a warning: a developer may run all nodes on one laptop, on somebody else's network.
   return ({ nobody: alone, machine: 'warning', network: 'note' } as const)[reachOf(evidence)]
 }
 

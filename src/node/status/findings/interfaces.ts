@@ -65,7 +65,7 @@ function ofChosen(chosen: ChosenInterface, choice: InterfaceChoice): Finding {
   if (quiet) return fine('interface-used', `${nameOf(chosen)} can be dialled: ${reason}`)
   const seen = `beacons leave by ${nameOf(chosen)} to ${beaconsTo}: ${reason}`
   const kind = kindOf(chosen)
-  // IPv6 always adds a link-local address to the others.
+  // A link-local address is fine beside a real network address, because IPv6 always adds one.
   const isBeside = isLinkLocal(chosen.address) && choice.chosen.some(isNetwork)
   if (kind === 'network' || isBeside || chosen.heard || chosen.named)
     return fine('interface-used', seen)
@@ -91,7 +91,7 @@ function ofHost(chosen: ChosenInterface, evidence: Evidence): Finding {
   }
 }
 
-/** If listing the interfaces last failed longer ago than this, it works again. */
+/** A failure to list the interfaces counts as resolved if it is older than this. */
 const UNLISTED_MS = 5_000
 
 function ofUnlisted(

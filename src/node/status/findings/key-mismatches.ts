@@ -24,7 +24,7 @@ const ADVICE: Readonly<Record<OutsiderKind, Pick<Finding, 'code' | 'why' | 'reme
   },
 }
 
-/** @param seen what shows that there is such a node. */
+/** The finding for a node that the network key keeps out. @param seen the observation that revealed that node. */
 export function ofOutsider(
   kind: OutsiderKind,
   { seen, severity }: { readonly seen: string; readonly severity: Severity },

@@ -8,7 +8,7 @@ import { isThere } from './text-helpers.ts'
 /** `nobody`: the node has no peer. `machine`: it looks for peers on a network, but all its peers run on its own machine. */
 export type Reach = 'nobody' | 'machine' | 'network'
 
-/** How far the present peers reach. */
+/** Whether the node has no peers, only peers on its own machine, or peers on the network. */
 export function reachOf(evidence: Evidence): Reach {
   const there = evidence.peers.filter(isThere)
   if (there.length === 0) return 'nobody'

@@ -7,7 +7,7 @@ import { type CodedEvidence, type CodedPeer, isMalformed } from './codes.ts'
 import { reachOf } from './peer-locality.ts'
 import { countOf, fine, isThere, listOf, peerName } from './text-helpers.ts'
 
-/** A node that still sends beacons is running. */
+/** A node whose last beacon is more recent than this counts as still running. */
 const BEACON_MS_MAX = 3_000
 
 const ONLY_LOCAL: Finding = {
@@ -35,7 +35,7 @@ export function ofPeers(evidence: CodedEvidence): Finding[] {
   if (broken.length > 0) found.push(ofMalformed(broken, lost))
   if (full.length > 0) found.push(ofFiles(full, there.length))
   else if (unreachable.length > 0) found.push(ofUnreachable(unreachable))
-  // A malformed HELLO or a lack of files explains this without a firewall.
+  // Blame a firewall for one-way peers only if no malformed HELLO or lack of file descriptors explains them.
   if (oneWay.length > 0 && full.length === 0 && broken.length === 0) {
     const [, port = ''] = /:(\d+)$/.exec(endpoint ?? '') ?? []
     found.push({
@@ -62,7 +62,7 @@ export function ofPeers(evidence: CodedEvidence): Finding[] {
   return found
 }
 
-/** A node has crashed if it was a peer and its port is closed, or if its port belongs to another peer now. No firewall is in the way. */
+/** Whether a peer is unreachable because it crashed, not because of a firewall: its port is closed, or belongs to another peer now. */
 function hasEnded(peer: CodedPeer, there: readonly PeerDiagnostics[]): boolean {
   const wasReached = peer.epoch > 0 && peer.name !== ''
   const isClosed =

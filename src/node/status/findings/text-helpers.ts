@@ -3,7 +3,7 @@
 import type { Peer, PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
 import type { Finding, FindingCode } from '../../reporting/finding.ts'
 
-/** How many of a list are named. */
+/** The most items that listOf() names. */
 const NAMED_MAX = 5
 
 /** Whether a peer has entered and not left. */
