@@ -37,8 +37,8 @@ export interface SimulatedDevice {
 }
 
 /**
- * The list of devices of a simulated network, before its nodes start. Each device is a machine with its name. To change the list
- * later, for example to revoke a device, pass a node of an owner to devices() of `lyre/devices`.
+ * Sets up the device list of a simulated network before its nodes start. Each device is the machine with the same name. To change the list
+ * later, for example to revoke a device, pass an owner's node to devices() of `lyre/devices`.
  */
 export interface SimulatedDevices {
   /** The path of the network key on each admitted machine. Pass it as the option `networkKey` of their nodes. */

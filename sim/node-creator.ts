@@ -24,7 +24,7 @@ export type Program = (node: SimulatedNode, event: LyreEvent) => void
 
 const creators = new WeakMap<SimulatedNetwork, NodeCreator>()
 
-/** Creates everything that runs on the machines of a simulation, and keeps the records. */
+/** Creates and keeps track of everything that runs on the machines of a simulation. */
 export class NodeCreator {
   readonly nodes = new Map<Lyre, SimulatedNodeRecord>()
   /** Collectors, and the process of each. */
@@ -166,7 +166,7 @@ function portOf(lyre: Lyre): number | undefined {
   return lyre.endpoint === undefined ? undefined : parseEndpoint(lyre.endpoint)?.port
 }
 
-/** The random numbers of a restarted node with `keepUuid`. A node draws its uuid first, so the first result is the old one. */
+/** A random source that makes a restarted node keep `uuid`. A node draws its uuid first, so the first call returns the old uuid. */
 function randomWithUuid({ random }: Host, uuid: Uuid): Host['random'] {
   let hasDrawnUuid = false
   return (count) => {

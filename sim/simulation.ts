@@ -391,7 +391,7 @@ export class Simulation {
   }
 
   /**
-   * Creates a subnet that is smaller than the usual /16, as the option `scan` needs. Call it before the first node is there.
+   * Creates a subnet that is smaller than the usual /16, as the option `scan` needs. Call it before creating nodes on that subnet.
    * @param options `bits`: the length of its prefix, 16 to 30.
    * @throws UsageError if `bits` is wrong, or if the subnet exists.
    */

@@ -11,7 +11,7 @@ import type { Fault, SimulatedNode } from '../world/history.ts'
 /** A network. Its nodes meet only each other. */
 export interface RunNetwork {
   readonly name: string
-  /** Each node has one of these keys. They accept each other. Empty: the network is open. */
+  /** The network's keys. Each node has one, and accepts peers with any of them. Empty for an open network. */
   readonly keys: readonly NetworkKey[]
 }
 
@@ -44,7 +44,7 @@ export class CheckedNode {
   /** When it last emitted an event. */
   eventAt = NOT_YET
   readonly sessions = new Map<Uuid, KnownPeer>()
-  /** The last `exit` of each peer that its application got. */
+  /** By peer: the last `exit` event that this node's application received. */
   readonly exits = new Map<Uuid, { readonly at: number; readonly cause: ExitCause }>()
   /** The groups that it is in, and since when. */
   readonly groups = new Map<string, number>()
@@ -55,7 +55,7 @@ export class CheckedNode {
     this.uuid = simulated.uuid
   }
 
-  /** Whether only nodes with a key are in its network. */
+  /** Whether the node's network is sealed, so that joining it requires a key. */
   get isSealed(): boolean {
     return this.network.keys.length > 0
   }
@@ -139,7 +139,7 @@ export class CheckedNodes {
     else if (action.type === 'leave') node.groups.delete(action.group)
   }
 
-  /** Updates the data of a node after an event. Checks have to run before this. */
+  /** Applies an event to the tracked state of its node. Run the checks first, because they need the state before the event. */
   event(node: CheckedNode, event: LyreEvent, isForged: boolean): void {
     this.eventCount++
     node.eventAt = this.#clock.now

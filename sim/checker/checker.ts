@@ -41,7 +41,7 @@ export interface CheckerOptions {
 
 /** The first finding fails the run. The others may help to explain it. */
 const FINDINGS_MAX = 8
-/** With a smaller window, messages may take any time. */
+/** With a TCP window below this size, links count as slow, and the checker allows messages to take any time. */
 const WINDOW_BYTES_MIN = 65_536
 
 /** Checks a simulation from its beginning. */

@@ -31,7 +31,7 @@ class SentMessages {
   /** The index of an identical message sent in a later session. The last message that arrived may have been that copy. */
   twin: number | undefined
   missingCount = 0
-  /** The sum of `lost` in the exits of the receiver. */
+  /** The sum of `lost` in the sender's `exit` events for this receiver. */
   lostCount = 0
   /** Whether the sender may have dropped messages without an exit, because the receiver was away for too long. */
   mayDrop = false
@@ -136,7 +136,7 @@ export class MessageChecks {
     const hash = hashOf(content)
     let members: Uuid[] = []
     for (const { uuid, groups } of node.sessions.values()) if (groups.has(group)) members.push(uuid)
-    // In a handler, the node may already know of changes whose events come later.
+    // A shout from an event handler may see group changes whose events are still to come, so ask the node for the members.
     const isAhead = node.eventAt === this.#clock.now
     if (isAhead) {
       members = (node.simulated.lyre?.peersInGroup(group) ?? []).map(({ uuid }) => uuid)
@@ -181,7 +181,7 @@ export class MessageChecks {
       while (index < messages.length && !fits(messages[index])) index++
       return index
     }
-    // Channels repeat their first message for each process that has the same uuid.
+    // Prefer a message sent since the receiver started, because channels repeat their first message for each process with the same uuid.
     const ofThisStart = find(node.startedAt)
     const index = ofThisStart < messages.length ? ofThisStart : find(Number.NEGATIVE_INFINITY)
     const message = messages[index]
@@ -289,7 +289,7 @@ export class MessageChecks {
     const sender = this.#nodes.withUuid(from)
     const receiver = this.#nodes.withUuid(to)
     const { messages, next } = conversation
-    // It is unknown what a program without Lyre received.
+    // The receiver does not use Lyre, so we cannot know what it received. Excuse its remaining messages.
     if (receiver === undefined) {
       for (const message of messages.slice(next)) this.#accountOf(message.sender).excusedCount++
     } else {
@@ -302,7 +302,7 @@ export class MessageChecks {
       }
     }
     const { missingCount, lostCount, mayDrop, hasStopped } = conversation
-    // An earlier node with the same uuid crashed without reporting its losses.
+    // Skip the loss check if an earlier node with the same uuid sent some of the messages: it crashed without reporting its losses.
     if (messages.some((message) => message.sender !== sender)) return
     if (hasStopped || this.#conditions.hasShortQueues || missingCount <= lostCount) return
     if (sender === undefined || receiver === undefined || !sender.sessions.has(to)) return

@@ -2,10 +2,7 @@
 
 import type { SimulatedNode } from '../world/history.ts'
 
-/**
- * The invariants of a run. docs/internals.md describes those that are checked. The others remain in the type for existing
- * programs.
- */
+/** The ids of the invariants. docs/internals.md describes the checked ones. The unchecked ids stay in the type for compatibility. */
 export type Invariant =
   | 'I1'
   | 'I2'

@@ -9,17 +9,17 @@ import type { Report } from './findings.ts'
 /** The field in which a workload stores the virtual time at which it logged a record. */
 export const LOGGED_AT = 'loggedAt'
 
-/** The first records of a session may have waited for the end of an outage, and a collector cannot know that. */
+/** How much too late a record's timestamp may be. A session's first records may have waited out an outage, unknown to the collector. */
 const LATE_MS_MAX = 60_000
-/** Clocks drift. */
+/** How much too early a record's timestamp may be, because clocks drift. */
 const EARLY_MS_MAX = 5_000
 
 /** One run of a node, as far as the collector has reported it. */
 interface Run {
   readonly epoch: number
-  /** The last sequence of each level. */
+  /** The last sequence number for each log level. */
   readonly lasts: Map<string, number>
-  /** The level and the sequence of each record that a gap has counted. It may still come. */
+  /** The records that a gap has counted as lost, by level and sequence number. They may still arrive. */
   readonly missing: Set<string>
 }
 
@@ -44,7 +44,7 @@ export class LogChecks {
     if (node.simulated.logPort !== undefined) this.#readClock()
   }
 
-  /** Also keeps the previous offset, because the collector may be holding a record back while its clock is set. */
+  /** Samples the collector's clock offset. Keeps the previous one too, because a record may be held back while the clock is set. */
   #readClock(): void {
     const wall = this.#collector?.simulated.lyre?.clock.wall()
     if (wall === undefined) return

@@ -58,7 +58,7 @@ export class MessageTracer implements HistoryObserver {
       const reader = new MessageReader()
       this.#connections.set(connection, { dialler: node, reader, deliveredBytes: 0, inFlight: [] })
     }
-    // The side that accepted may still read after the other side has closed.
+    // Keep tracing after the dialler closes, because the accepting side may still read data in flight.
     const isOver = other === undefined || this.#connections.get(connection)?.dialler !== node
     if (type === 'closed' && isOver) this.#connections.delete(connection)
   }
@@ -132,9 +132,9 @@ export class MessageTracer implements HistoryObserver {
 class MessageReader {
   /** All bytes so far. */
   readBytes = 0
-  /** How many bytes to skip: of the greeting, a command, or content. */
+  /** How many more bytes to skip. The greeting, commands and payload are not parsed. */
   #skips = GREETING_BYTES
-  /** The beginning of a header, or of a frame that is read. */
+  /** The buffered start of an incomplete frame header, or of an incomplete frame that is to be parsed. */
   #kept = NO_BYTES
   #isHeader = true
   #needs = 1
@@ -168,7 +168,7 @@ class MessageReader {
     }
   }
 
-  /** The size up to which the next frame is read. */
+  /** The next frame is parsed only if it has at most this many bytes. */
   get #readBytesMax(): number {
     if (this.#frameCount === 0) return READ_BYTES_MAX
     return this.#frameCount === 1 && this.#message?.type === 'whisper' ? PREFIX_BYTES_MAX : 0

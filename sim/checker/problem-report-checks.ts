@@ -9,7 +9,7 @@ import type { Report } from './findings.ts'
 import type { Troubles } from './recent-faults.ts'
 import type { Conditions } from './session-checks.ts'
 
-/** Twice the time that the guide promises, because other faults delay the attempts that reveal a stalled session. */
+/** A session that stalls this long must be reported. Twice what the guide promises, because other faults delay the detection. */
 const STUCK_MS = 60_000
 const AFTERMATH_MS = 60_000
 

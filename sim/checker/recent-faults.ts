@@ -31,7 +31,7 @@ export interface Trouble {
   until: number
 }
 
-/** Shorter troubles interrupt a session, but do not end it. */
+/** A fault shorter than this may interrupt a session, but does not end it. */
 const SHORT_MS = 10_000
 /** How long troubles are remembered. */
 const KEPT_MS = 150_000
@@ -123,7 +123,7 @@ export class Troubles {
 
   connection({ type, node, other, reason, untilAt = 0 }: ConnectionRecord): void {
     if (type === 'delayed') {
-      // A dial does not know the other side yet.
+      // While dialling, the other side is unknown, so record the loss for this machine alone.
       const place = other === undefined ? node.machine : pairOf(node.machine, other.machine)
       this.#add('loss', place, untilAt)
     } else if (type === 'closed') {
@@ -133,8 +133,8 @@ export class Troubles {
   }
 
   /**
-   * Whether one of two nodes, or the network between them, had any trouble since `since`.
-   * @param except kinds that do not count if they were short.
+   * Whether either node, or the network between them, had any trouble since `since`.
+   * @param except kinds of trouble to ignore if they lasted less than SHORT_MS.
    */
   has(
     [node, other]: readonly [SimulatedNode, SimulatedNode],
@@ -200,7 +200,7 @@ function pairOf(one: string, other: string): string {
   return one < other ? `${one} ${other}` : `${other} ${one}`
 }
 
-/** If a partition names one side, all other machines form the second. If it names several, an unlisted machine reaches all. */
+/** Whether a partition separates two machines. Unlisted machines form the second side if it lists only one, and otherwise reach all. */
 function isSplit({ names, sides }: PartitionTrouble, one: string, other: string): boolean {
   const [side, otherSide] = [sides.get(one), sides.get(other)]
   if (names.length > 1 && (side === undefined || otherSide === undefined)) return false

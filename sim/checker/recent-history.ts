@@ -80,13 +80,13 @@ export class Journal implements HistoryObserver {
     return id
   }
 
-  /** The number of the record that caused the present action of a node: its newest one at this instant. 0 if there is none. */
+  /** The cause of a node's current action: the id of the node's newest record, if that is from the same instant. Otherwise 0. */
   causeOf({ index }: SimulatedNode, at: number): number {
     const id = this.#newest[index] ?? 0
     return this.#get(id)?.at === at ? id : 0
   }
 
-  /** The newest record of some nodes with its causes, then their other records, the newest first. */
+  /** The history for a finding, newest first: the latest record about these nodes, its causes, and then other records about them. */
   chain(nodes: readonly SimulatedNode[]): ChainRecord[] {
     const isTheirs = ({ node, peer }: JournalRecord) =>
       node !== undefined &&

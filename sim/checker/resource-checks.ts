@@ -12,12 +12,12 @@ import type {
 import type { CheckedNode, CheckedNodes } from './checked-nodes.ts'
 import type { Report } from './findings.ts'
 
-/** Twice the default of `dialsMax`, which applies to peers that have sent a HELLO and again to all others. */
+/** Limit on a node's concurrent dials: the default `dialsMax` for peers that have sent a HELLO, plus as many for all other peers. */
 const DIALLING_MAX = 64
-/** The most dials of one node to one endpoint within a period. */
+/** A node may dial one endpoint at most DIALS_MAX times per PERIOD_MS. */
 const PERIOD_MS = 10_000
 const DIALS_MAX = 40
-/** The most counters of a node. Other programs cannot add any. */
+/** Limit on the number of distinct counters in a node. It also holds in hostile runs: other programs must not be able to add counters. */
 const COUNTERS_MAX = 128
 /** How long nodes try to reconnect to a peer after its exit: `expiredTimeoutMs`, and some time to notice the exit. */
 const SEARCH_MS = 33_000
@@ -37,7 +37,7 @@ interface DialCounts {
   readonly counts: Map<string, number>
 }
 
-/** The traffic of one node in the quiet time, which has no faults and idle applications. */
+/** The traffic of one node during the quiet time: the period without faults in which applications are idle. */
 class QuietWork {
   /** Beacons to each broadcast address. */
   readonly beacons = new Map<string, number>()
@@ -95,7 +95,7 @@ export class LimitChecks {
         seen: `${size}`,
       })
     }
-    // Hostile programs invent many nodes at one endpoint.
+    // The limit per endpoint does not apply in hostile runs, because hostile programs invent many nodes at one endpoint.
     const count = this.#count(dials, reason, 1)
     if (count <= DIALS_MAX || this.#nodes.isHostile) return
     const expected = `at most ${DIALS_MAX} dials to ${reason} in ${PERIOD_MS} ms`
@@ -122,7 +122,7 @@ export class LimitChecks {
       message: (record) => write(record, MESSAGE_BYTES),
       connection: ({ type, node, other }) => {
         if (type !== 'opened' || other?.logPort !== undefined) return
-        // TCP may deliver the last data of a killed peer late in the recovery period, and the search for it starts then (harmony.md 6.3).
+        // Allow reconnects to a lost peer. They may start this late if TCP delayed the last data of a killed peer (harmony.md 6.3).
         const isSeeking = this.#searchesOf(this.#nodes.get(node)).includes('link')
         if (!isSeeking) this.#quietOf(node).connectionCount++
       },
@@ -158,7 +158,7 @@ export class LimitChecks {
     check('connections to them', connections, 2 * peersMax)
     check('dials', dials, searchCount)
     check('connections without a HELLO', arrivals, 0)
-    // Logs have connections of their own.
+    // Count sockets only if logging is off, because logs use additional connections.
     if (log.level === 'off' && simulated.logPort === undefined) {
       check('sockets to them', simulated.holds.connections, 2 * peersMax)
     }

@@ -18,9 +18,9 @@ const EXPIRED_MS = 30_000
 const AFTERMATH_MS = 2 * EXPIRED_MS
 /** After this time, peers know that a node has started or stopped, if nothing else is wrong. */
 const NOTICED_MS = 3_000
-/** If data takes longer, healthy peers may look silent for a moment. */
+/** If data travels longer than this, answers to pings arrive late, and healthy peers may briefly look silent. */
 const LATE_ANSWER_MS = 1_000
-/** In a large network, dials have to queue, so each node beyond 30 may delay the last one by this time. */
+/** Extra time allowed for a peer to enter, per node beyond 30, because dials queue up in a large network. */
 const DIAL_MS = 20
 
 /** Properties of a run that change what is allowed. */
@@ -36,7 +36,7 @@ export interface Conditions {
   readonly nodeCount: number
 }
 
-/** All other warnings are valid only for a node without peers. */
+/** The warnings that a node may emit while it has peers. Any other warning is valid only for a node without peers. */
 const WARNINGS_WITH_PEERS: readonly string[] = ['outsider', 'contact-stuck']
 
 type EventAboutPeer = Exclude<LyreEvent, { readonly type: 'stop' | 'warning' }>
@@ -87,14 +87,14 @@ export class SessionChecks {
   }
 
   /**
-   * Whether a hostile program entered with the uuid of another node. For all other peers, this reports a wrong name or wrong
-   * headers.
+   * Whether an entering peer is a hostile program that uses another node's uuid. Where no forgery is possible, a wrong name or wrong
+   * headers are reported as a finding.
    */
   isForged(node: CheckedNode, { uuid, name, headers }: Peer): boolean {
     const peer = this.#nodes.withUuid(uuid)
     const lyre = peer?.simulated.lyre
     if (peer === undefined || lyre === undefined) return false
-    // The node may have started again since it sent this HELLO.
+    // Accept a lower incarnation number, because the peer may have restarted since it sent this HELLO.
     const { [INCARNATION_HEADER]: count } = lyre.headers
     const isEarlier = count !== undefined && Number(headers[INCARNATION_HEADER]) < Number(count)
     const claimed = isEarlier ? { ...headers, [INCARNATION_HEADER]: count } : headers
@@ -171,8 +171,8 @@ export class SessionChecks {
   }
 
   /**
-   * A session resumes over the next connection, so neither broken connections nor short interruptions explain an exit. Nodes that change
-   * their address find each other by their beacons.
+   * Whether a recent fault explains an exit. Broken connections and short interruptions do not, because the session resumes. Nor does an
+   * address change unless beacons are lost, because nodes find each other again by their beacons.
    */
   #explainsExit(node: CheckedNode, peer: CheckedNode): boolean {
     const since = this.#clock.now - AFTERMATH_MS

@@ -68,7 +68,7 @@ export class SyncedChecks {
     this.#report('I25', { node, peer, expected, seen: 'a complete result of synced() without it' })
   }
 
-  /** Whether all peers of `node` have had `peer` as their own peer since before `since`, so that any of them would list it if asked. */
+  /** Whether every peer of `node` has known `peer` since before `since`, so that asking any of them would reveal `peer`. */
   #isKnownToAll(node: CheckedNode, peer: CheckedNode, since: number): boolean {
     const witnesses = [...node.sessions.keys()].map((uuid) => this.#nodes.withUuid(uuid))
     const knows = (witness: CheckedNode | undefined): boolean =>

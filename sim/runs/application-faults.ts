@@ -45,7 +45,7 @@ export class ApplicationFaults {
   readonly #counts = new WeakMap<Lyre, number>()
   /** The number of each event. */
   readonly #numbers = new WeakMap<LyreEvent, number>()
-  /** The number of the last event of each stopped node. Its streams end with it. */
+  /** The number of the last event of each stopped node. The node's event streams end with that event. */
   readonly #ends = new WeakMap<Lyre, number>()
   #overrunCount = 0
   #throws = false
@@ -69,7 +69,7 @@ export class ApplicationFaults {
     }
   }
 
-  /** Adds the limit that slow readers need to the options of a node. */
+  /** Adds a small `eventsMax` to a node's options if the run has slow readers. */
   options(options: LyreOptions): LyreOptions {
     if (this.#faults.readers.length === 0) return options
     return { ...options, limits: { ...options.limits, eventsMax: EVENTS_MAX } }
@@ -125,7 +125,7 @@ export class ApplicationFaults {
   #throwAt(lyre: Lyre): void {
     const random = this.#random.fork(`throws of ${lyre.uuid}`)
     for (const type of EVENT_TYPES) {
-      // A handler for `value` would turn on the exchange of live values.
+      // Skip `value`, because registering a handler for it would turn on the exchange of live values.
       if (type === 'value') continue
       lyre.on(type, () => {
         if (!this.#throws || !random.chance(this.#faults.throws)) return
@@ -179,7 +179,7 @@ export class ApplicationFaults {
   }
 }
 
-/** Applications do not get these events. */
+/** Whether an event belongs to a channel. Applications do not receive channel events. */
 function isOfChannel(event: LyreEvent): boolean {
   if (event.type === 'whisper') return hasChannelPrefix(event.content)
   return 'group' in event && channelOfGroup(event.group ?? '') !== undefined

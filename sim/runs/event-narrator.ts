@@ -34,9 +34,9 @@ export class Narrator implements HistoryObserver {
   readonly #byMachine = new Map<string, SimulatedNode>()
   /** Peers that a node considers evasive. poll() checks them, because no event reports their recovery. */
   readonly #quiet = new Map<string, readonly [SimulatedNode, Uuid]>()
-  /** The name under which each node has met a peer, because the successor of a peer may keep its uuid. */
+  /** For each node, the name that each peer had when they met. The uuid is not enough, because a restarted peer may reuse it. */
   readonly #met = new WeakMap<SimulatedNode, Map<Uuid, string>>()
-  /** The key of each partition. Two partitions may have equal sides. */
+  /** The key of each partition, by the identity of its `sides` array, because two partitions may have equal sides. */
   readonly #partitions = new WeakMap<object, string>()
   #partitionCount = 0
   #isLossy = false
@@ -62,7 +62,7 @@ export class Narrator implements HistoryObserver {
     }
   }
 
-  /** Reports a fault of a schedule that hits disks. The history has all other faults. */
+  /** Reports a scheduled fault if it affects disks. All other faults reach the narrator through the history. */
   played(fault: ScheduledFault): void {
     const { kind, at, ms } = fault
     const label = (machine: string): string => this.#list([machine])
@@ -160,7 +160,7 @@ export class Narrator implements HistoryObserver {
           uuid,
           headers: lyre?.headers ?? {},
         }
-        // A hostile program has no node that would start.
+        // A node counts as gone until it starts. A hostile program has no node to start, so it is present at once.
         const condition = lyre === undefined ? 'here' : 'gone'
         return {
           kind: 'change',

@@ -122,7 +122,7 @@ export abstract class HostileProgram {
       this.targets.push({ uuid, address, port, publicKey })
       if (this.targets.length > TARGETS_MAX) this.targets.shift()
     } catch {
-      // Another hostile program sent it.
+      // Ignore an invalid beacon, which comes from another hostile program.
     }
   }
 }

@@ -9,10 +9,10 @@ import { HostileProgram, type HostileTarget, uuidOf } from './hostile-program.ts
 /** What one side of a connection sent, in the pieces that arrived. */
 type Recording = Uint8Array[]
 
-/** What a relay does to the bytes after some pieces. Most relays only record them. */
+/** How a relay tampers with a connection after a random number of chunks. Most relays only record the bytes. */
 const RELAY_FAULTS = ['none', 'none', 'none', 'damage', 'repeat', 'close', 'withhold'] as const
 
-/** Limits for one program. */
+/** Limits on what one Interceptor stores: datagrams, recorded connections, and chunks per recording. */
 const DATAGRAMS_MAX = 64
 const RECORDINGS_MAX = 32
 const PIECES_MAX = 64
@@ -40,7 +40,7 @@ export class Interceptor extends HostileProgram {
   protected override handleBeacon(bytes: Uint8Array, beacon: Beacon, address: string): void {
     if (beacon.version === 3) keep(this.#datagrams, bytes.slice(), DATAGRAMS_MAX)
     if (beacon.port > 0) return
-    // The node has stopped, so it is no longer a target.
+    // A beacon with port 0 means that the node has stopped, so remove it from the targets.
     const isGone = (target: HostileTarget) =>
       target.uuid === beacon.uuid && target.address === address
     const gone = this.targets.findIndex(isGone)
@@ -87,7 +87,7 @@ export class Interceptor extends HostileProgram {
       const pieces = random.pick(this.#accepted).values()
       return this.#handlers(stream, () => writeNext(stream, pieces))
     }
-    // Sometimes to another member than the one whose beacon was forged, or back to the one that dialled.
+    // Usually relay to the member whose beacon was forged. Otherwise pick any member, possibly the one that dialled.
     const isFaithful = random.chance(0.75)
     return this.#relay(stream, (isFaithful && this.#posesAs) || random.pick(members))
   }
@@ -167,7 +167,7 @@ function writeNext(stream: Stream, pieces: Iterator<Uint8Array>): boolean {
   return done !== true
 }
 
-/** Adds an item to a list, which forgets its oldest one. */
+/** Appends an item, and drops the oldest item if the list exceeds `countMax`. */
 function keep<Item>(list: Item[], item: Item, countMax: number): void {
   list.push(item)
   if (list.length > countMax) list.shift()

@@ -21,7 +21,7 @@ export class SettingsLayers {
 
   /** Adds a fault, from the next apply() on. @returns a function that removes it. */
   add(given: Layer): () => void {
-    // A schedule may have the same object twice.
+    // Copy the fault to give it its own identity in the sets, because a schedule may contain the same object twice.
     const fault = { ...given }
     const sets = this.#setsOf(fault)
     for (const set of sets) set.add(fault)
@@ -42,7 +42,7 @@ export class SettingsLayers {
     if (isNewLink) simulation.setLinks(combine(this.#links))
     const deaf = changed.filter((fault) => fault.kind === 'deaf')
     for (const fault of deaf) if (!this.#deaf.has(fault)) this.#deafen(fault, false)
-    // The settings of a single link are a copy of the common ones, so they have to be set again when those change.
+    // Reapply the `deaf` faults, because their per-link settings are copies of the common settings, which may have changed.
     if (isNewLink || deaf.length > 0) for (const fault of this.#deaf) this.#deafen(fault, true)
     for (const kind of ['machine', 'full', 'readonly'] as const) {
       const machines = changed.flatMap((fault) => (fault.kind === kind ? fault.machines : []))

@@ -62,7 +62,7 @@ export class Hostile extends HostileProgram {
   #attack(target: HostileTarget, kind: number): void {
     this.closeOldestIfFull()
     const random = this.random
-    // Half of these programs use the uuid of another node.
+    // Half of the attacks claim the uuid of a real node.
     const claimedUuid = random.chance(0.5) ? random.pick(this.targets).uuid : this.pickUuid()
     const zmtp = kind >= 8 ? connection(claimedUuid, 'DEALER', this.now) : undefined
     const stream: Stream = this.host.streams.connect(target, {

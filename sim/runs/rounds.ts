@@ -30,7 +30,7 @@ export interface Round {
   readonly endAt: number
 }
 
-/** How much longer nodes need to forget former peers and to end all dials to them. */
+/** Extra time after the nodes agree, in which they forget former peers and stop dialling them. */
 const SETTLE_MS = 12_000
 
 /** Draws one round after the other, because the faults of a long run would fill the memory. */

@@ -9,7 +9,7 @@ import type { Random } from '../world/random.ts'
 export function drawRotatedNetwork(random: Random): RunNetwork {
   const ciphers = createCiphers((count) => random.bytes(count))
   const former = drawNetworkKey(ciphers)
-  // No run lasts until then.
+  // The deadline for the former key is so far away that no run reaches it.
   const current = succeed(ciphers, former, Number.MAX_SAFE_INTEGER)
   return { name: 'members', keys: [former, current] }
 }

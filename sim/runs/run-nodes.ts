@@ -94,7 +94,7 @@ export class RunNodes {
    */
   sleep(slot: NodeSlot, by: 'stop' | 'suspend' = 'stop'): boolean {
     if (slot.state !== 'started' || slot.asleep) return false
-    // The node was resumed at this instant and has not continued yet.
+    // Do not pause a node that was resumed at this instant and is not running yet.
     if (this.simulation.node(slot.lyre).state !== 'running') return false
     this.simulation.pause(slot.lyre, { by })
     slot.asleep = true

@@ -80,8 +80,8 @@ export interface Plan {
   readonly hostiles: number
   readonly faults: Faults
   /**
-   * The faults to cause, in place of those that the seed draws from `faults`. Pass the schedule of a verdict, or a part of it. The
-   * checker still allows for `faults`. Faults that would begin during a calm are left out.
+   * The faults to inject, instead of those that the seed draws from `faults`. Pass the schedule of a verdict, or a part of it. The
+   * checker's tolerances still follow `faults`. Faults that would begin during a recovery period (calm) are skipped.
    */
   readonly schedule?: Schedule
   /** Missing if nodes do not log. */
@@ -180,7 +180,7 @@ const CALM_MS = 50_000
 /** A longer schedule takes much memory, and is too slow to shrink. */
 const SCHEDULE_MAX = 10_000
 const SLICE_MS = 1_000
-/** How many nodes a collector remembers: a minimum, and a multiple of the nodes of the run, because some are replaced. */
+/** How many nodes the collector remembers: at least COLLECTED_MIN, and COLLECTED_PER_NODE per node, because nodes get replaced. */
 const COLLECTED_MIN = 1_024
 const COLLECTED_PER_NODE = 2
 const PORTS = 65_535
@@ -498,7 +498,7 @@ class RunInProgress {
       this.#workload.end()
       this.#applicationFaults.end()
       for (const hostile of this.#hostiles) hostile.end()
-      // Scheduled again, so that it runs after the repairs that are due at the same time.
+      // Queue the recovery as a new step, so that it runs after the repairs that are due at the same time.
       this.#player.at(calmAt, () => {
         this.#target.recover({ keepPort, keepUuid })
         this.#simulation.heal()
@@ -536,7 +536,7 @@ class RunInProgress {
     return networks
   }
 
-  /** A new node in a slot keeps the name of its machine. */
+  /** The logging options of a slot's node. It is named after its machine, so that a replacement node logs under the same name. */
   #logOptions(index: number): LyreOptions {
     const { log } = this.#plan
     return log === undefined ? {} : { name: machineOf(index), log: { level: log } }

@@ -18,7 +18,7 @@ export interface Span {
   readonly ms: number
 }
 
-/** Of faults that begin at the same time, those of an earlier kind come first. Digests depend on this order. */
+/** The order of fault kinds, which breaks ties between faults that begin at the same time. Digests depend on it. */
 const ORDER = new Set([
   ...['loss', 'burst', 'duplicate', 'reorder', 'damage', 'powersave', 'descriptors', 'deaf'],
   ...['stutter', ...NAMED_KINDS.keys()],

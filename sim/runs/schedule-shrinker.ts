@@ -23,7 +23,7 @@ export interface FailedSchedule<Result extends Failure = Failure> {
 export interface Shrunk<Result extends Failure = Failure> extends FailedSchedule<Result> {
   /** How many schedules were played. */
   readonly runs: number
-  /** Whether the check passes without any one of the faults. False if the search ended before that was known. */
+  /** Whether each remaining fault is needed for the failure. False if the search ended before that was known. */
   readonly isMinimal: boolean
 }
 
@@ -43,13 +43,13 @@ export type PlaySchedule<Result> = (schedule: Schedule) => Promise<Result | unde
 const RUNS_MAX = 100
 /** A schedule with this many faults is small enough to understand. */
 const FEW = 3
-/** How many runs may try small sets of faults. There are too many to try all. */
+/** Limit on the runs that try small subsets of the faults, because there are too many subsets to try all. */
 const SUBSETS_MAX = 30
-/** By how much faults are moved earlier. The steps are not round numbers, because the timers of programs usually are. */
+/** The offsets by which faults are shifted earlier. They avoid round numbers, which programs tend to use for their timers. */
 const SHIFTS_MS = [130, 290, 470, 710, 1_130, 1_870]
 /** Shorter faults are no easier to understand. */
 const SHORT_MS = 1_000
-/** How often the length of a fault is halved. */
+/** How many times the shrinker tries to halve the duration of a fault. */
 const HALVINGS = 3
 
 /**
@@ -118,7 +118,7 @@ class Search<Result extends Failure = Failure> {
   }
 }
 
-/** Removes the faults after the failure, then all faults, each kind, and long stretches. A workload has hundreds of faults. */
+/** Tries bulk removals, because a workload has hundreds of faults: those after the failure, all, each kind, then long ranges. */
 async function removeMany(search: Search): Promise<void> {
   await search.keep(({ at }) => at <= search.failure.at)
   await search.keep(() => false)
@@ -149,8 +149,8 @@ async function removeEach(search: Search): Promise<boolean> {
 }
 
 /**
- * Tries sets of a few faults, the latest first. In a race, many faults matter only because they shift the timing, so that
- * none can go alone.
+ * Tries to keep only a small subset of the faults, the latest first. This helps with races, where removing any single fault shifts the
+ * timing and hides the failure.
  */
 async function keepFew(search: Search): Promise<boolean> {
   const latest = [...search.schedule].reverse()
@@ -165,8 +165,8 @@ async function keepFew(search: Search): Promise<boolean> {
 }
 
 /**
- * Removes one fault, and starts the others a little earlier. A fault may be needed only because it shifts a race window of the program to
- * the time of another fault, and it would then mislead the reader.
+ * Tries to remove one fault while starting the others a little earlier. This drops a fault that only shifts the timing of a race, and would
+ * mislead whoever reads the schedule.
  */
 async function removeByShift(search: Search): Promise<boolean> {
   const { schedule } = search
@@ -200,7 +200,7 @@ async function simplify(search: Search): Promise<void> {
       const { keepPort: _port, keepUuid: _uuid, ...plain } = fault
       await change(plain)
     }
-    // The first machine of a stall is its sender. The sides of a partition stay, because a smaller side is no simpler.
+    // Try to drop each machine, except the first of a stall (its sender) and those of a partition (a smaller side is no simpler).
     const spare = fault.kind === 'partition' ? [] : fault.machines.slice(machinesMinOf(fault) - 1)
     for (const name of spare) {
       const machines = current().machines.filter((other) => other !== name)

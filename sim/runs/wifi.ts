@@ -7,7 +7,7 @@ import type { WorkloadName } from './workloads.ts'
 /** The WiFi of a run, or `none` for cables. */
 export type RunWifi = WifiOption | 'none'
 
-/** More nodes, or the workload `flood`, can saturate the channel. Peers then exit without any fault. */
+/** `swarm` uses WiFi only up to this many nodes, and never with `flood`. On a saturated channel, peers exit without any fault. */
 const SWARM_NODES_MAX = 20
 const SWARM_SHARE = 0.25
 

@@ -23,7 +23,7 @@ export class WorkloadTarget implements FaultTarget {
     this.#slots = new Map(runNodes.slots.map((slot) => [machineOf(slot.index), slot]))
   }
 
-  /** Redirects a fault to the next machine whose node runs. Many nodes of a workload are stopped, so it would often have no effect. */
+  /** Redirects a fault to the next machine with a running node. Many nodes of a workload are stopped, and a fault would miss them. */
   aim(fault: ScheduledFault): ScheduledFault {
     const [machine = '', other] = fault.machines
     if (!kindOf(fault).needsNode || other !== undefined) return fault
@@ -50,7 +50,7 @@ export class WorkloadTarget implements FaultTarget {
     return unlessReplaced(slot, () => this.#runNodes.wake(slot))
   }
 
-  /** The user restarts the node. */
+  /** Returns the user's reaction to an address change: restarting the node. */
   moved(machine: string): Repair {
     const slot = this.#slot(machine)
     return unlessReplaced(slot, () => {

@@ -64,7 +64,7 @@ export interface Workload {
   end(): void
 }
 
-/** Each content begins with the number of answers that may follow, and a unique number. */
+/** The size of the payload header: how many more rounds of answers may follow (hops), and a unique number. */
 const HEAD_BYTES = 9
 /** Boundary sizes for additional frames, at which their encoding changes. */
 const EDGES: readonly number[] = [0, 1, 255, 256, 246, 247, 3_000]
@@ -242,8 +242,7 @@ abstract class TalkingWorkload implements Workload {
         const { peer, group, content } = event
         const hops = content[0]?.[0] ?? 0
         if (random.chance(1 / 3)) this.whisper(slot, peer.uuid, random)
-        // If a third of a large group answered, the number of messages would grow without end. So one member answers on
-        // average.
+        // On average only one member answers. If a third of a large group did, the number of messages would grow without end.
         const members = Math.max(3, slot.lyre.peersInGroup(group).length)
         if (hops > 0 && random.below(members) === 0) this.shout(slot, group, random, hops - 1)
         break
@@ -262,7 +261,7 @@ function sizeOf(random: Random): number {
 }
 
 class Book extends TalkingWorkload {
-  /** Whether a node only stops because of a fault. */
+  /** Whether the workload keeps this node running, so that only a fault can stop it. */
   protected isSteady(_slot: NodeSlot): boolean {
     return false
   }
@@ -281,8 +280,8 @@ class Book extends TalkingWorkload {
       if (slot.state === 'started') runNodes.stop(slot, lingerMs)
       else if (slot.state === 'stopped') runNodes.start(slot, { asNew })
     })
-    // In a small network, each node changes its groups every second. In a large one, all nodes together make ten changes a
-    // second, because otherwise there would be little else than joins.
+    // In a small network, each node changes its groups every second. A large network is limited to ten changes per second in total, because
+    // joins would otherwise dominate the run.
     const gapMs = Math.max(1_000, 100 * runNodes.slots.length)
     for (const { index } of runNodes.slots) {
       this.repeat(`groups of ${index}`, gapMs, (random) => {
@@ -328,7 +327,7 @@ class Sealed extends Book {
   readonly #members = drawRotatedNetwork(this.random.fork('members'))
   readonly #neighbours = drawSealedNetwork(this.random.fork('neighbours'))
 
-  /** Three of five nodes are members of the same network. */
+  /** Of every five nodes, three are in the main sealed network, one is in the open network, and one is in a neighbouring network. */
   override networkOf(index: number): RunNetwork {
     const place = index % 5
     return place < 3 ? this.#members : place === 3 ? OPEN_NETWORK : this.#neighbours
@@ -344,12 +343,12 @@ class Sealed extends Book {
     super.act(runNodes)
   }
 
-  /** The checker excuses an exit soon after a start. So two in five nodes keep running, and programs without the key must not split them. */
+  /** Two in five nodes keep running, to show that outsiders cannot separate them. The checker would excuse an exit soon after a start. */
   protected override isSteady({ index }: NodeSlot): boolean {
     return index % 5 < 2
   }
 
-  /** The checker looks for the last frame in everything that a program without the key receives. */
+  /** Appends a canary frame. The checker verifies that programs without the key never receive it in plaintext. */
   protected override content(random: Random, hops: number): Uint8Array[] {
     return [...super.content(random, hops), utf8(SLOT_HEADER)]
   }
@@ -400,7 +399,7 @@ class Flood extends TalkingWorkload {
         const kind = random.below(4)
         const group = random.pick(GROUPS.slice(0, 3))
         if (slot.asleep || slot.state !== 'started') return
-        // If links split data into single bytes, simulating a megabyte takes long, so only one node sends it.
+        // Only the first node sends the large message, because a megabyte is slow to simulate if links split data into single bytes.
         if (kind === 0 && index === 0) this.#large(slot, group)
         else if (kind <= 1) for (const one of this.#groups) this.toggle(slot, one)
         else this.#many(slot, group, random)

@@ -70,7 +70,7 @@ function evaluate(check: Check): Broken | undefined {
   try {
     result = test()
   } catch (error) {
-    // A failed assertion is another way to say false.
+    // In a `sometimes` check, a failed assertion counts as false.
     if (kind === 'sometimes' && (error as Error | undefined)?.name === 'AssertionError') return
     const stack = userStack(error)
     return {
@@ -80,7 +80,7 @@ function evaluate(check: Check): Broken | undefined {
       ...(stack !== undefined && { stack }),
     }
   }
-  // Allows `copy.state?.isDone` while the copy is down. A forgotten `return` is still noticed, because the check is never true.
+  // Treat undefined as false, to allow `copy.state?.isDone` while the copy is down. A forgotten `return` shows as a check never met.
   if (kind === 'sometimes' && result === undefined) return undefined
   if (typeof result !== 'boolean') throw wrongResult(check, result)
   check.isMet ||= result

@@ -5,7 +5,7 @@ import type { FaultRecord, HistoryObserver, PowerCutRecord } from '../world/hist
 import { OpenWork } from './pending-calls.ts'
 import type { ProgramCrash } from './plan-and-result-types.ts'
 
-/** A long run has many crashes. The cause of a failure is nearly always among the last. */
+/** How many of the latest crashes are kept. The cause of a failure is nearly always among them. */
 const CRASHES_MAX = 100
 
 /** Observes a simulation. */
@@ -33,9 +33,9 @@ export class CrashLosses implements HistoryObserver {
     this.#add({ at, name, by: 'kill', files: [], unfinished })
   }
 
-  /** The processes of the machine have crashed just before, if it had any. */
+  /** Records a power cut, and merges it with the process crash that was recorded for the same machine just before, if any. */
   powerCut({ at, machine: name, losses }: PowerCutRecord): void {
-    // A lock ends with its process, so Lyre does not sync it.
+    // Ignore lock files: a lock ends with its process, so Lyre does not sync it.
     const files = losses.filter(({ path }) => !path.includes(`/${LOCK}`))
     const last = this.#crashes.at(-1)
     const hasCrashed = last?.at === at && last.name === name && last.by === 'kill'

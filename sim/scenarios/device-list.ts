@@ -40,7 +40,7 @@ export class Admission {
     this.#changes.push(change)
   }
 
-  /** @throws UsageError if the options do not fit. */
+  /** Registers a copy if it has roles, names or the scenario's key. @throws UsageError if its options are invalid or conflict. */
   addCopy(name: string, node: LyreOptions, { roles, nodes }: SimulatedDevice): void {
     if (roles === undefined && nodes === undefined) {
       if (this.#hasKey(node)) this.#members.set(name, {})
@@ -74,10 +74,10 @@ export class Admission {
     }
   }
 
-  /** The key with which a copy starts. A node finds its device key beside the file of its network key. */
+  /** The `networkKey` option for a copy. A device gets the path of the key file, because a node looks for its device key beside it. */
   keyOf(name: string, node: LyreOptions): Pick<LyreOptions, 'networkKey'> {
     if (!this.#isWanted || !this.#members.has(name)) return {}
-    // The scenario may have given it another key meanwhile.
+    // Keep a different key that the scenario has given to the copy since its registration.
     if (node.networkKey !== undefined && !this.#hasKey(node)) return {}
     return { networkKey: this.#keyPaths.get(name) ?? this.networkKey }
   }

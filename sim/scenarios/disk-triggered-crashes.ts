@@ -1,5 +1,5 @@
-// Crashes that a disk call triggers. A program is between two calls for a few milliseconds, which a crash at a random time nearly always
-// misses. A triggered crash also still hits the same call when the shrinker removes other faults.
+// Crashes that are triggered by disk calls. The gap between two calls lasts only milliseconds, so a crash at a random time nearly always
+// misses it. A triggered crash also keeps hitting the same call when the shrinker removes other faults.
 
 import type { FaultOf, Schedule, ScheduledFault } from '../runs/faults/scheduled-fault.ts'
 import type { Simulation } from '../simulation.ts'
@@ -8,13 +8,13 @@ import type { Random } from '../world/random.ts'
 
 type Crash = FaultOf<'crash'>
 
-/** How long a call must not have occurred to start the count. Otherwise frequent calls (a log) would hide rare ones (a snapshot). */
+/** Counting starts at a disk call not made for this long, so that frequent calls (a log) do not hide rare ones (a snapshot). */
 const RESTS_MS = [0, 0, 2_500, 7_500]
 /** Replacing a file atomically takes eight calls. */
 const CALLS_MAX = 10
-/** The share of crashes that wait from the beginning, when programs create their files. */
+/** The share of triggered crashes that are armed from time 0, when programs create their files. */
 const EARLY_SHARE = 0.1
-/** The resolution of virtual time. The crash comes after the call, and before the next one. */
+/** The delay from the triggering call to the crash: the resolution of virtual time, so that the crash precedes the next call. */
 const FIRE_DELAY_MS = 0.001
 
 /** For each crash of a schedule, adds one that disk calls trigger. Programs that use no disk do not notice them. */
@@ -57,7 +57,7 @@ export class CrashTriggers implements HistoryObserver {
     this.#counts = new Map(crashes.map((crash) => [crash, 0]))
   }
 
-  /** Call this right after a blocking call. It takes no virtual time, so its crash cannot wait for a timer. */
+  /** Fires a triggered crash at once. Call it after each blocking disk call: those take no virtual time, so a timer would be too late. */
   fireNow(): void {
     this.#due?.()
   }
@@ -84,7 +84,7 @@ export class CrashTriggers implements HistoryObserver {
           fire()
         }
       }
-      // A call counts for one crash only, or all crashes would hit the same moment.
+      // Count each call towards one crash only. Otherwise all crashes would hit the same moment.
       return
     }
   }

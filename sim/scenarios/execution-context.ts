@@ -15,7 +15,7 @@ export type RealmClock = Omit<NodeClock, 'bootId'>
 
 /** The callbacks from realms to their run. */
 export interface RealmHandlers {
-  /** The initial time zone of each realm. Undefined means the real zone, if that has no IANA name. */
+  /** The initial time zone of each realm. Undefined if realms use the real zone and it has no IANA name. */
   readonly zone: TimeZone | undefined
   threw(realm: Realm, error: unknown): void
   /** Ends the run because of a mistake in the scenario that does not depend on the faults. */
@@ -51,7 +51,7 @@ export interface RealmHandlers {
   hold(work: Promise<unknown>, done: () => void): void
 }
 
-/** How often a realm may do each thing while virtual time stands still. Each limit takes less than a second to reach. */
+/** Detects endless loops: limits on each action while virtual time stands still. A loop reaches them in less than a real second. */
 const SPINS_MAX = {
   'runs callbacks without a delay': 200_000,
   'queues ticks or microtasks': 500_000,
@@ -82,11 +82,11 @@ export class Realm {
   /** The node of its program. Undefined for the body and the checks of a scenario. */
   readonly lyre: object | undefined
   readonly pid: number
-  /** The time of its clock when it began. */
+  /** The time on the realm's clock when the realm was created. */
   readonly beganAt: number
   /** Whether its process has ended. Code that still runs in it has no effect. */
   isOver = false
-  /** A program file changes it by setting `TZ`. */
+  /** The realm's time zone. A program file can change it by setting `TZ`. */
   zone: TimeZone | undefined
   readonly ticks = new Ticks()
   /** Whether process.nextTick() callbacks run before promise callbacks, as in Node.js. */

@@ -16,7 +16,7 @@ export const SPARED_FAULTS: readonly SparedFault[] = [
   'fetch',
 ]
 
-/** @param spared has every machine of the run, with the faults that it is spared from. */
+/** Removes spared machines from each fault. @param spared maps every machine of the run to the faults that it is spared from. */
 export function spare(
   schedule: Schedule,
   spared: ReadonlyMap<string, readonly SparedFault[]>,

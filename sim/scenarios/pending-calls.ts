@@ -43,7 +43,7 @@ export class OpenWork {
     this.#removeFinished()
     return this.#works
       .flatMap(({ caller, describe, isAwaited }) => {
-        // Lyre also uses its own functions, and does not await all of them at once.
+        // Skip calls that Lyre made itself, because it does not await all of them at once.
         const site = beginsAtUser(caller) ? userSite(caller) : undefined
         return site === undefined ? [] : { text: describe(), site, isAwaited }
       })
@@ -69,7 +69,7 @@ function isPending(promise: Promise<unknown>): boolean {
   return /^[^{]*\{\s*<pending>/.test(text)
 }
 
-/** `await`, then() and Promise.all() read `constructor`, so a getter detects them. After catch() or finally(), watch the new promise. */
+/** Detects `await`, then() and Promise.all() with a getter on `constructor`, which they read. Follows catch() and finally() chains. */
 function noticeAwait(promise: Promise<unknown>, work: Work): void {
   const passOn = (key: 'catch' | 'finally'): PropertyDescriptor => ({
     configurable: true,

@@ -29,7 +29,7 @@ export interface ScenarioPlan {
   readonly wifi?: WifiSettings
   /** Whether real I/O ends the run. Missing if it is only a warning. */
   readonly strict?: true
-  /** With it, `stormMs` is the time that is measured. */
+  /** Makes the run a capacity trial. `stormMs` is then the duration of the measurement. */
   readonly capacity?: CapacityTrial
 }
 
@@ -66,7 +66,7 @@ export interface HitRequest {
   /** For example `POST https://cloud.example/readings`. */
   readonly text: string
   readonly how: FetchFault
-  /** The line of the program that began it, and then those that called this line. */
+  /** The program's call stack for the request, as source locations, the innermost first. */
   readonly sites: readonly string[]
   /** Whether any code waited for its result. */
   readonly isAwaited: boolean
@@ -110,7 +110,7 @@ export interface ScenarioVerdict {
   readonly checks: readonly string[]
   /** For each `sometimes` check, whether it was true in this run. */
   readonly sometimes: Readonly<Record<string, boolean>>
-  /** What the programs did that a simulation cannot repeat, such as real I/O, their misspelt options, and loops that still fail. */
+  /** Warnings about the programs: unrepeatable actions such as real I/O, misspelt options, and loops that still fail. */
   readonly warnings: readonly string[]
   /** A tip on how the scenario could cover more of its programs' code. It is not a warning, because nothing is wrong. */
   readonly hint?: string
@@ -118,7 +118,7 @@ export interface ScenarioVerdict {
   readonly hasFiles?: true
   /** The calls whose random numbers the seed does not decide, each as a sentence. Missing if there were none. */
   readonly realRandomness?: readonly string[]
-  /** The faults that had an effect before the run ended. A plan with only these repeats the run, unless a crash came between two blocking calls. */
+  /** The faults that took effect. A plan with only these faults repeats the run, unless a crash came between two blocking calls. */
   readonly played: Schedule
   readonly plan: ScenarioPlan
 }

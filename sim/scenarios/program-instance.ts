@@ -49,7 +49,7 @@ interface CopyProcess {
   result?: { readonly view: unknown }
 }
 
-/** How long a program may load before its node starts without it. */
+/** If the program has not returned after this time, its node is started anyway. */
 const LOAD_MS = 1_000
 /** The pause before the next try if a node cannot start, for example because its disk is full. */
 const RETRY_MS = 1_000
@@ -129,7 +129,7 @@ export class Copy implements ProgramCopy<unknown> {
     const { simulation } = this.#shared
     simulation.crash(this.lyre as Lyre, { by })
     this.end()
-    // In a step of its own, so that no fault of the same time hits a node while it starts.
+    // Restart in a separate step, so that no fault due at the same time hits the node while it starts.
     return () => void simulation.schedule(0, () => this.start(kept))
   }
 
@@ -155,7 +155,7 @@ export class Copy implements ProgramCopy<unknown> {
         name: node.name ?? name,
       }
       if (crashed === undefined) return simulation.createLyre(options, { machine: name })
-      // A process reads its settings when it starts, and an operator may have changed them.
+      // Restart with the current options: a process rereads its settings at each start, and an operator may have changed them.
       Object.assign((simulation.node(crashed) as SimulatedNodeRecord).options, options)
       return simulation.restart(crashed, kept)
     } catch (error) {
@@ -165,7 +165,7 @@ export class Copy implements ProgramCopy<unknown> {
   }
 
   #startNode({ lyre, record, realm }: CopyProcess): void {
-    // The program may have started the node itself, and also stopped it.
+    // Do nothing if the program has already started the node itself, even if it has stopped the node since.
     if (realm.isOver || record.port !== undefined) return
     lyre.start().then(
       () => {

@@ -11,8 +11,8 @@ export type FetchHandler = (request: Request) => Response | Promise<Response>
 /** What a program gets at each start. */
 export interface ProgramContext {
   /**
-   * A new node with the name of this copy. It starts when the program has returned, so no handler misses an event. A program that
-   * needs it earlier calls `await lyre.start()`. If it does neither within a virtual second, the node starts then.
+   * A new node with the name of this copy. It starts when the program has returned, so no handler misses an event. To start it earlier,
+   * call `await lyre.start()`. It starts after one virtual second at the latest.
    */
   readonly lyre: Lyre
   /** The disk of the machine. It outlives the process, but a power cut may lose data that was not synced. */
@@ -25,7 +25,7 @@ export interface ProgramContext {
   readonly index: number
   /** How often this copy ran before. 0 at its first start. */
   readonly restarts: number
-  /** Aborted after the process has ended. Its node, disk and timers are dead by then: use it to update variables of the scenario. */
+  /** Aborted after the process has ended. Its node, disk and timers are dead by then, so use the signal to update scenario variables. */
   readonly signal: AbortSignal
 }
 
@@ -39,8 +39,8 @@ export interface ProgramOptions {
     | ((copy: { readonly name: string; readonly index: number }) => LyreOptions)
     | undefined
   /**
-   * Makes the machine of each copy a device with its name and these roles. With `owner`, it may change the list of devices. With only
-   * `key-only`, it has the network key and no device key.
+   * Makes each copy's machine a device with the copy's name and these roles. The role `owner` may change the device list. With `key-only`
+   * as its only role, the machine gets the network key but no device key.
    */
   readonly roles?: readonly string[] | undefined
   /** Further names that the device list allows for its node, besides the name of the copy. */
@@ -69,8 +69,8 @@ export interface ProgramCopy<State> {
 /** The copies of a program. */
 export interface Programs<State> {
   /**
-   * What the copies returned, without those that are starting, paused or down. The methods and getters of these objects see the
-   * clock of their own machine.
+   * The return values of the copies that are running (not starting, paused or down). Their methods and getters see the clock of their own
+   * machine.
    */
   readonly running: readonly State[]
   /** All copies, in the order of their index. */

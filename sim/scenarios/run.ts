@@ -52,11 +52,11 @@ const TIME_MS_MAX = 1e12
 const CONNECT_MS = 10
 /** The most random jitter that is added to each start, so that the timers of the programs do not fire together. */
 const START_GAP_MS = 200
-/** While airtime use is above this, the next node waits, in steps. After one wait of SATURATION_WAIT_MS_MAX, later nodes no longer wait. */
+/** Above this airtime share, the next node's start is delayed, in steps. Once a delay reaches the maximum, later nodes do not wait. */
 const SATURATED_SHARE = 0.9
 const SATURATION_STEP_MS = 200
 const SATURATION_WAIT_MS_MAX = 10_000
-/** A trial ends early if the channel stays saturated this long, and for a third of its measurement. Saturated runs are the slowest. */
+/** A trial ends early once the channel has been saturated this long, or a third of `stormMs` if longer. Saturated runs are slow. */
 const FULL_MS_MIN = 20_000
 /** The time from the last start to the measurement. */
 const SETTLE_MS = 30_000
@@ -123,7 +123,7 @@ export function planScenario(
 interface RunOptions {
   /** The virtual time at which to stop early. */
   readonly untilMs?: number
-  /** Called when the faults begin. Lyre's own tests add faults there that a schedule cannot have. */
+  /** Called when the faults begin. Lyre's own tests use it to inject faults that a schedule cannot express. */
   readonly begin?: (simulation: Simulation) => void
 }
 
@@ -152,7 +152,7 @@ class ScenarioRun {
   readonly #definition: ScenarioDefinition
   #calmAt: number
   #crashTriggers: CrashTriggers | undefined
-  /** When each copy starts in a trial of the capacity. */
+  /** The start time of each copy in a capacity trial. */
   readonly #startsAt: readonly number[]
   readonly #played: ScheduledFault[] = []
   readonly #warnings = new Map<string, string>()
@@ -165,7 +165,7 @@ class ScenarioRun {
   #failure: ScenarioFailure | undefined
   #refusal: UsageError | undefined
   #hint: string | undefined
-  /** The last output with a stack. Schedulers and frameworks catch an error, and only print it. */
+  /** The last output that contained a stack trace. Kept because frameworks often print an error instead of rethrowing it. */
   #printed: ScenarioOutput | undefined
   /** How long the WiFi channel has been saturated in a capacity trial. */
   #fullMs = 0
@@ -292,7 +292,7 @@ class ScenarioRun {
     await this.#pass(endAt)
   }
 
-  /** @returns how long it has waited. */
+  /** Waits until the WiFi channel is no longer saturated, at most SATURATION_WAIT_MS_MAX. @returns the time waited. */
   async #awaitClearAir(): Promise<number> {
     const simulation = this.#simulation
     let waitedMs = 0
@@ -345,7 +345,7 @@ class ScenarioRun {
   /** @returns whether the run is over. */
   #runChecks(): boolean {
     this.#hasRun = false
-    // Detects whether a program ran: the simulation runs microtasks only after it has called one, and most steps call none.
+    // This microtask detects that a program has run: the simulation drains microtasks only after calling a program, which few steps do.
     void Promise.resolve().then(() => {
       this.#hasRun = true
     })
@@ -401,7 +401,7 @@ class ScenarioRun {
         if (!this.#isOver) this.#refusal = error
       },
       print: ({ name }, text) => {
-        // A sweep shows no output of programs.
+        // Report misspelt options as warnings of the run, because a sweep hides what programs print.
         if (isOptionWarning(text)) this.#warnings.set(text, text.trimEnd())
         if (/\n\s+at /.test(text)) this.#printed = { at: this.#simulation.now, name, text }
         this.#reporter.print(name, text)

@@ -28,7 +28,7 @@ export class ScenarioDefinition {
   readonly checks = new Checks()
   /** By their names, in the order in which they start. */
   readonly copies = new Map<string, AnyCopy>()
-  /** The programs whose `running` was read. If they do not return, a check may pass because it sees nothing. */
+  /** The programs whose `running` was read. If such a program never returns, `running` is empty and a check may pass vacuously. */
   readonly #watched = new Set<string>()
   readonly #shared: SharedByCopies
   readonly #trial: CapacityTrial | undefined

@@ -71,7 +71,7 @@ export interface ScenarioTools {
   problems(): ProgramProblem[]
   /** The virtual milliseconds since the run began. No fault changes this clock. */
   now(): number
-  /** A key for the option `networkKey` of nodes, to seal their network. With roles or rules, each program that uses it is a device. */
+  /** A key for the node option `networkKey`, to seal the network. If the scenario has roles or rules, each program using it is a device. */
   readonly networkKey: NetworkKey
 }
 
@@ -81,7 +81,7 @@ export interface Scenario {
   readonly options: ScenarioOptions
 }
 
-/** A scenario may come from another copy of Lyre than the command that runs it. */
+/** Marks scenarios. It is a global symbol, because the scenario and the command that runs it may use different copies of Lyre. */
 const BRAND = Symbol.for('lyre.scenario')
 
 /**

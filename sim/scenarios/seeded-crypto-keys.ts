@@ -1,5 +1,5 @@
-// OpenSSL has its own random generator. Keys that are only random bytes are derived from the seed. All other uses are recorded, so that
-// the report about two runs that differ can list them.
+// Makes key generation repeatable, because OpenSSL has its own random generator. Keys that are plain random bytes are derived from the
+// seed. Other uses of that generator are recorded, so that the report can list them if two runs differ.
 
 import crypto, { type KeyObject } from 'node:crypto'
 import type { Random } from '../world/random.ts'
@@ -17,7 +17,7 @@ interface Encodings {
   readonly privateKeyEncoding?: { readonly cipher?: string }
 }
 
-/** The length of each private key, which ends its PKCS #8 form. */
+/** The private key length for each key type. The key is the last bytes of its PKCS #8 encoding. */
 const KEY_BYTES: ReadonlyMap<unknown, number> = new Map([
   ['ed25519', 32],
   ['x25519', 32],
@@ -42,14 +42,14 @@ export function replaceKeys(replace: Replace): void {
 
 function replacePairs(replace: Replace): void {
   const isDrawn = (realm: Realm, call: string, [type, options]: unknown[]): boolean => {
-    // The encryption of a private key has a random salt.
+    // An encrypted private key cannot be made repeatable, because its encryption uses a random salt.
     const isPlain = (options as Encodings | undefined)?.privateKeyEncoding?.cipher === undefined
     if (KEY_BYTES.has(type) && isPlain) return true
     realm.handlers.drawReal(realm, `${call}('${String(type)}')`)
     return false
   }
   replace(crypto, 'generateKeyPairSync', (realm, args, real) => {
-    // Node.js checks the arguments.
+    // Always call the real function, so that Node.js validates the arguments.
     const pair = real()
     return isDrawn(realm, 'generateKeyPairSync', args) ? drawPair(realm, args) : pair
   })
@@ -83,7 +83,7 @@ function drawBytes(realm: Realm, count: number): Uint8Array {
   return random.bytes(count)
 }
 
-/** The same arguments, with a callback that gets other results. */
+/** Wraps the callback among the arguments, so that its results first pass through `change`. */
 function withResults(args: unknown[], change: (results: unknown[]) => unknown[]): unknown[] {
   const callback = args.at(-1)
   if (typeof callback !== 'function') return args

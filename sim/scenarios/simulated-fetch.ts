@@ -69,7 +69,7 @@ export function lacksServer([input]: FetchArguments): [what: string, advice: str
 /** The servers of one run. */
 export class Internet {
   readonly #context: RunContext
-  /** In the order in which they began. The last one wins. */
+  /** The active faults, oldest first. If several hit a machine, the newest applies. */
   #faults: FaultOf<'fetch'>[] = []
   #hits: (Omit<HitRequest, 'sites' | 'isAwaited'> & { readonly work: Work })[] = []
 
@@ -88,7 +88,7 @@ export class Internet {
 
   /** Lets a fault hit the requests that begin from now on. */
   disturb(given: FaultOf<'fetch'>): Repair {
-    // A schedule may have the same object twice.
+    // Copy the fault to give it its own identity, because a schedule may contain the same object twice.
     const fault = { ...given }
     this.#faults.push(fault)
     return () => {
@@ -113,7 +113,7 @@ export class Internet {
     }
     const fault = this.#faults.findLast(({ machines }) => machines.includes(name))
     const answer = new Promise<Response>((resolve, reject) => {
-      // The signal of a Request follows the given one only until the Request is garbage-collected.
+      // Prefer the caller's signal, because `request.signal` stops following it once the Request is garbage-collected.
       const signal = args[1]?.signal ?? request.signal
       const abort = (): unknown => realm.isOver || reject(signal.reason)
       signal.addEventListener('abort', abort)
@@ -129,7 +129,7 @@ export class Internet {
     this.#context.record(() => `${name} sent ${text}`)
     if (fault !== undefined) {
       const hit = { at: this.#now, name, text, how: fault.how, work }
-      // Retries must not push out the first attempt, whose stack has the line that began them.
+      // Keep one hit per fault type and stack, so that retries do not evict the first attempt, whose stack shows the original caller.
       const others = this.#hits.filter(
         (one) => one.how !== hit.how || one.work.caller.stack !== work.caller.stack,
       )
@@ -189,7 +189,7 @@ function isBelow(url: string, address: string): boolean {
   return address === '' || (url.startsWith(address) && /^([/?#]|$)/.test(url.slice(address.length)))
 }
 
-/** The error of Node.js, whose cause has the code. */
+/** The error that Node.js's fetch() throws for a network failure. The error code is on its `cause`. */
 function networkError(fault: FaultOf<'fetch'> | undefined): TypeError {
   const [call, code] = fault?.how === 'lost' ? ['read', 'ECONNRESET'] : ['connect', 'ECONNREFUSED']
   const cause = Object.assign(new Error(`${call} ${code}`), { code })

@@ -6,10 +6,10 @@ import { inspect, types } from 'node:util'
 /** Enough frames to get from the depths of a node to the program that called it. */
 const FRAMES_MAX = 40
 const CAUSES_MAX = 5
-/** A subclass inherits such a name, unless it sets its own. */
+/** Matches the names of built-in errors, which a subclass inherits unless it sets its own name. */
 const BUILT_IN_NAME = /^(Aggregate|Eval|Range|Reference|Syntax|Type|URI)?Error$/
 
-/** The folders of Lyre's own code. This file is in `sim/` of the sources or of the build, or in a chunk of the build. */
+/** The folders of Lyre's own code, derived from this file's path. It runs from `sim/` in the sources or the build, or from a chunk. */
 const OWN = ((): readonly string[] => {
   const path = placeOf(framesOf(new Error().stack)[0] ?? '').replaceAll('\\', '/')
   const [, build] = /^(.*\/dist\/)(?:[^/]+\/){0,2}[^/]+$/.exec(path) ?? []
@@ -76,7 +76,7 @@ export function beginsAtUser({ stack }: { readonly stack?: unknown }): boolean {
   return isOfUser(framesOf(stack)[0] ?? '')
 }
 
-/** Makes new stacks long enough to reach the user's code. @returns a function that ends this. */
+/** Raises Error.stackTraceLimit, so that stacks reach the user's code. @returns a function that restores the limit. */
 export function deepenStacks(): () => void {
   const before = Error.stackTraceLimit
   Error.stackTraceLimit = Math.max(before, FRAMES_MAX)

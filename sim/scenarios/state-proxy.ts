@@ -1,5 +1,5 @@
-// Shows the state of a program to checks. A method such as `isLeader()` compares the time with one that it has read earlier, so it
-// has to see the clock of its own machine, also when a check calls it.
+// Exposes a program's state to checks. Its methods run on their own machine's clock even when a check calls them, because a method such as
+// `isLeader()` compares the current time with a time that it read earlier.
 
 import type { Realm } from './execution-context.ts'
 

@@ -6,7 +6,7 @@ import type { Realm } from './execution-context.ts'
 
 const DELAY_MS_MAX = 2 ** 31 - 1
 
-/** Timers that were turned into numbers. The numbers are negative, so that no real timer has one of them. */
+/** The timers that a program has converted to numeric ids. The ids are negative, so that they never collide with real timers. */
 const numbered = new WeakMap<Realm, { readonly timers: Map<number, Timeout>; count: number }>()
 
 /** What setTimeout(), setInterval() and setImmediate() return in a realm. Stacks show its name, as in Node.js. */
@@ -19,7 +19,7 @@ export class Timeout {
   /** Carries the program's own AsyncLocalStorage to the callback. */
   readonly #resource = new AsyncResource('Timeout', { requireManualDestroy: true })
   #cancel: (() => void) | undefined
-  /** A generation counter that invalidates stale calls: one that came due while the process was paused cannot be cancelled. */
+  /** A generation counter to ignore stale callbacks, because a callback that came due during a pause can no longer be cancelled. */
   #setCount = 0
   #number: number | undefined
   #hasRef = true

@@ -85,7 +85,7 @@ function replace<Args extends unknown[]>(
   if (!Reflect.set(owner, key, value)) Reflect.defineProperty(owner, key, { value })
 }
 
-/** Replaces a property that does not change by one that is virtual in a realm. */
+/** Replaces a constant property by a getter that returns a virtual value inside a realm. */
 function replaceValue(owner: object, key: string, virtual: (realm: Realm) => unknown): void {
   const real: unknown = Reflect.get(owner, key)
   Object.defineProperty(owner, key, {
@@ -130,7 +130,7 @@ function replaceTimers(): void {
   })
 }
 
-/** util.promisify() of a timer function also returns one of these. */
+/** Virtualizes `node:timers/promises`. This also covers util.promisify() of the timer functions, which returns the same functions. */
 function replacePromisedTimers(): void {
   type Args = [ms?: number, value?: unknown, options?: TimerOptions]
   replace(promises, 'setTimeout', (realm, [ms, value, options]: Args) =>
@@ -156,7 +156,7 @@ function read(realm: Realm, clock: 'now' | 'wall' | 'uptime'): number {
 function replaceClocks(): void {
   const RealDate = Date
   replace(RealDate, 'now', (realm) => read(realm, 'wall'))
-  // A proxy keeps `instanceof` true for dates that were created before it, or by Node.js.
+  // Use a proxy, so that `instanceof Date` stays true for dates that were created earlier, or by Node.js.
   globalThis.Date = new Proxy(RealDate, {
     apply: () => String(new Date()),
     construct(target, args, newTarget) {
@@ -180,7 +180,7 @@ function replaceClocks(): void {
   replace(process, 'uptime', (realm) => (read(realm, 'now') - realm.beganAt) / 1_000)
 }
 
-/** Without a date, Intl formats the present time. */
+/** Makes Intl.DateTimeFormat use the virtual time when it is called without a date. */
 function replaceFormats(): void {
   const { prototype } = Intl.DateTimeFormat
   const orNow = (date: unknown) => {
@@ -203,7 +203,7 @@ function fraction({ random }: Realm): number {
   return ((random.u32() >>> 5) * 2 ** 26 + (random.u32() >>> 6)) / 2 ** 53
 }
 
-/** Overwrites what a real function has filled, so that Node.js checks the arguments. */
+/** Overwrites a buffer with seeded random bytes. The real function fills it first, so that Node.js validates the arguments. */
 function refill(realm: Realm, filled: unknown, offset = 0, count?: number): unknown {
   const view = ArrayBuffer.isView(filled) ? filled : new Uint8Array(filled as ArrayBuffer)
   const unit = (view as Partial<Uint8Array>).BYTES_PER_ELEMENT ?? 1
@@ -297,7 +297,7 @@ function replaceThreadWork(): void {
   }
 }
 
-/** What a program does to its process must not reach the real one. */
+/** Virtualizes `process`, so that what a program does to it does not affect the real process. */
 function replaceProcess(): void {
   replaceValue(process, 'pid', ({ pid }) => pid)
   replace(os, 'hostname', ({ name }) => name)
@@ -342,8 +342,9 @@ function replaceProcess(): void {
 }
 
 /**
- * Detects real I/O that real-io-detector.ts misses. Synchronous calls create no async resource, and their writes would outlive power cuts
- * and runs. A zlib stream has the same resource type as the synchronous functions. A socket is already connecting when the hook sees it.
+ * Detects the real I/O that real-io-detector.ts cannot handle:
+ * - Synchronous writes, which create no async resource, and would outlive power cuts and runs.
+ * - zlib streams, whose resource type the synchronous functions share, and sockets, which connect before the hook sees them.
  */
 function noticeRealWork(): void {
   for (const [owner, keys, what] of [

@@ -15,15 +15,15 @@ interface Load {
   readonly mean: number
 }
 
-/** The most copies in a run. The time of a run grows with their fourth power, and few access points admit more stations. */
+/** The most copies in a run. Run time grows with the fourth power of the count, and few access points admit more stations. */
 export const PLAYED_MAX = 128
-/** A load that is this close to the wanted one ends the search. */
+/** The search ends when a measured load is this close to the target. */
 const CLOSE = 0.01
 /** The search also ends when the count is known to within this fraction. */
 const PRECISION = 0.02
 /** Above this load the channel is saturated, so the load does not show how far demand exceeds capacity. */
 const FULL = 0.95
-/** The count grows at most by these factors, because runs on a saturated channel are the slowest. */
+/** The largest factors by which the count grows between runs. Overshooting is costly, because saturated runs are the slowest. */
 const GROWTH = { small: 4, large: 2 }
 const SMALL_COUNT_MAX = 16
 
@@ -90,7 +90,7 @@ export class CapacitySearch {
   }
 }
 
-/** What the figures of a run depend on, in words. */
+/** Describes the assumptions behind a run's airtime figures, such as the WiFi settings. */
 export function assumptionsOf({ plan, nodes }: ScenarioVerdict): string[] {
   const { standard, basicRateMbps, broadcastLoss, isolation } = plan.wifi as WifiSettings
   const lostPercent = Number((100 * broadcastLoss).toFixed(2))
@@ -114,7 +114,7 @@ function slopeOf(one: Load, other: Load): number {
   return (other.mean - one.mean) / (other.count - one.count)
 }
 
-/** The first count at which the line through two loads reaches `share`. */
+/** Linear interpolation: the smallest count at which the line through two measurements reaches `share`. */
 function onLine(one: Load, other: Load, share: number): number {
   const base = other.mean < share ? other : one
   const count = base.count + Math.ceil((share - base.mean) / slopeOf(one, other))

@@ -124,7 +124,7 @@ function pathOf(file: unknown): string {
   return isAbsolute(path) ? relative('.', path) || '.' : path
 }
 
-/** A bundle has no thread.js beside it, and an ES module has no `__dirname`. In those cases, use the Lyre of the test's project. */
+/** Finds the worker entry point beside this file. Falls back to the project's Lyre in a bundle, or in an ES module (no `__dirname`). */
 function ownEntry(): string | undefined {
   const beside = typeof __dirname === 'string' ? join(__dirname, '../sim/thread.js') : ''
   return existsSync(beside) ? beside : entryNear(resolve('package.json'))

@@ -4,21 +4,21 @@ import type { RunWifi } from '../runs/wifi.ts'
 
 /** The options of check(). */
 export interface CheckOptions {
-  /** How many seeds to play, from 1 on, or a range. Default: 100. */
+  /** The number of seeds to play, starting at seed 1, or a range of seeds. Default: 100. */
   readonly seeds?: number | { readonly first: number; readonly last: number } | undefined
-  /** Real milliseconds after which no run begins, and long runs end. Default: no limit. */
+  /** The time budget in real milliseconds. After it, no new run starts and long runs are interrupted. Default: no limit. */
   readonly budgetMs?: number | undefined
   /** How many runs are played at the same time. Default: one for each processor core. */
   readonly jobs?: number | undefined
-  /** Replaces the option of the scenario. */
+  /** Overrides the scenario's option `faults`. */
   readonly faults?: string | undefined
-  /** Replaces the option of the scenario. */
+  /** Overrides the scenario's option `stormMs`. */
   readonly stormMs?: number | undefined
-  /** Replaces the option of the scenario. */
+  /** Overrides the scenario's option `calmMs`. */
   readonly calmMs?: number | undefined
-  /** Replaces the option of the scenario. */
+  /** Overrides the scenario's option `wifi`. */
   readonly wifi?: RunWifi | undefined
-  /** Replaces the option of the scenario. */
+  /** Overrides the scenario's option `strict`. */
   readonly strict?: boolean | undefined
   /** The folder for repro files. Default: the working folder. */
   readonly repro?: string | undefined

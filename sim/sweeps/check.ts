@@ -16,7 +16,7 @@ export async function check(
   try {
     return await checkFile(file, options)
   } catch (error) {
-    // Test runners show the first frame, which should be the line of the test.
+    // Start the stack at the caller of check(), because test runners show the first frame.
     if (error instanceof Error && error !== options?.signal?.reason) {
       Error.captureStackTrace(error, check)
     }

@@ -12,7 +12,7 @@ export interface TestCase {
   }
 }
 
-/** Characters that XML 1.0 does not have, not even as references. The flag `u` makes it match halves of surrogate pairs. */
+/** Characters that XML 1.0 forbids, even as character references. With the flag `u`, this also matches lone surrogates. */
 const FORBIDDEN = /[^\t\n\r\x20-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu
 
 /** A report with one suite. */
@@ -46,7 +46,7 @@ function escaped(text: string): string {
     .replaceAll(/[&<>"\r]/g, reference)
 }
 
-/** Parsers turn tabs and line feeds in an attribute into spaces. */
+/** Escapes an attribute value, including tabs and line feeds, which parsers would otherwise turn into spaces. */
 function attribute(text: string): string {
   return escaped(text).replaceAll(/[\t\n]/g, reference)
 }

@@ -33,7 +33,7 @@ export type Outcome<Verdict = AnyVerdict> =
 
 /** What makes the runs of one plan differ. */
 export interface Difference {
-  /** `modules`: runs in fresh threads are the same, so something remains of earlier runs. `outside`: even those differ. */
+  /** `modules`: runs in fresh threads are identical, so state leaks from earlier runs. `outside`: even runs in fresh threads differ. */
   readonly cause: 'modules' | 'outside'
   /** The first records that differ, if there are any. */
   readonly where: string | undefined
@@ -53,7 +53,7 @@ export interface ShrunkRun<Verdict = AnyVerdict> {
 /** The status of a seed. */
 export type Ending = 'passed' | 'failed' | 'stopped' | 'nondeterministic' | 'interrupted' | 'died'
 
-/** If two runs of a seed differ, their verdicts do not count. */
+/** The status of a seed. If two runs of the seed differ, it is `nondeterministic`, whatever their verdicts. */
 export function endingOf(outcome: Outcome): Ending {
   if (outcome.type !== 'ended') return outcome.type
   const { verdict, twin } = outcome

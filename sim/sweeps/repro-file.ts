@@ -109,7 +109,7 @@ export function readRun(
   }
 }
 
-/** Calls a step of reading a repro file. @throws UsageError that names the file, if the step throws. */
+/** Calls `read`, and rethrows any error with the name of the repro file. @throws UsageError if `read` throws. */
 export function readingRepro<Result>(file: string, read: () => Result): Result {
   try {
     return read()
@@ -132,7 +132,7 @@ function checkRepro(repro: ScenarioRepro): ScenarioRepro {
   return repro
 }
 
-/** Also looks in the working folder, because a repro file from the artifacts of a CI job is no longer where it was written. */
+/** Finds the scenario relative to the repro file, or else in the working folder, because a repro file from CI has been moved. */
 function findScenario(file: string, scenario: string): string {
   const places = [
     resolve(realpathSync(dirname(file)), scenario),

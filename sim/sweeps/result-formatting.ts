@@ -70,7 +70,7 @@ const PROTOTYPES = [
   'install a polyfill only if it is missing, or replace its module with the option `modules`.',
 ]
 
-/** The same for a scenario in which a program is a file. */
+/** Like CAUSES, for a scenario that has a program file. */
 const CAUSES_WITH_FILES: typeof CAUSES = {
   modules: [
     'The run depends on earlier runs.',
@@ -181,7 +181,7 @@ export function describeSometimes(totals: Totals, name: string): string {
     : `"${name}" was not true in ${runs}; that is a failure only after many seeds, if all of them pass`
 }
 
-/** The end of a run, for end() of the page. */
+/** Converts an outcome to the result that the web page's end() takes. */
 export function pageResultOf(outcome: Outcome) {
   const ending = endingOf(outcome)
   if (outcome.type !== 'ended') return { verdict: ending }

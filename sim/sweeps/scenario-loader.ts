@@ -1,5 +1,5 @@
-// Imports a file of the user in a thread. Threads do not inherit the compilers of test runners, so TypeScript gets the one that the
-// project has.
+// Imports a user's file in a worker thread. Threads do not inherit the test runner's compiler, so TypeScript is compiled with one that is
+// installed in the project.
 
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -17,7 +17,7 @@ export interface Compiler {
 type Exports = Readonly<Record<string, unknown>>
 type Vite = { runnerImport?(file: string): Promise<{ readonly module: Exports }> }
 
-/** The file that `name` means in the file `from`, if there is one. */
+/** Resolves the specifier `name` as require() would in the file `from`. Undefined if it is not found. */
 export function resolveFrom(from: string, name: string): string | undefined {
   try {
     return createRequire(from).resolve(name)
@@ -74,7 +74,7 @@ export function explainImport(
   return { reason: lines.join('\n'), mayCompile }
 }
 
-/** The line with the error. For an ES module, Node.js names it only when it ends the process. */
+/** Finds the source line of a syntax error with `node --check`. For an ES module, Node.js prints it only when the process exits. */
 function syntaxErrorIn(file: string): string[] {
   const { stderr } = spawnSync(process.execPath, ['--check', file], { encoding: 'utf8' })
   return /^.*:\d+\n.*\n.*\^/m.exec(stderr ?? '')?.slice(0, 1) ?? []
@@ -84,12 +84,12 @@ async function importFile(file: string, compiler: Compiler | undefined): Promise
   if (compiler?.name === 'vite') {
     // Vite has this function from version 6.1 on.
     const { runnerImport } = await importPath<Vite>(compiler.path)
-    // Vite turns this off again after the import, unless it was on before. Stacks would then have the lines of the compiled code.
+    // Enable source maps first. Otherwise Vite disables them after the import, and stacks show the lines of the compiled code.
     process.setSourceMapsEnabled(true)
     if (runnerImport !== undefined) return (await runnerImport(file)).module
   }
   if (compiler?.name === 'tsx') {
-    // By itself, tsx looks only in the current folder, whose `paths` may not be meant for this file.
+    // Point tsx to the tsconfig.json beside the file. By default it uses the one in the working folder, whose `paths` may not apply.
     const tsconfig = join(dirname(file), 'tsconfig.json')
     const { TSX_TSCONFIG_PATH = tsconfig } = process.env
     if (existsSync(tsconfig)) Object.assign(process.env, { TSX_TSCONFIG_PATH })

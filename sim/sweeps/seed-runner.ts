@@ -44,8 +44,8 @@ export interface ExamineOptions {
 }
 
 /**
- * The budget of simulator steps for shrinking one failure, so a long run gets fewer attempts. A time limit would let the machine's speed
- * decide what a repro file holds.
+ * The budget of simulator steps for shrinking one failure, so a long run gets fewer attempts. It counts steps instead of time, so that
+ * repro files do not depend on the machine's speed.
  */
 const SHRINK_STEPS_MAX = { scenario: 30_000_000, workload: 1_000_000 }
 
@@ -65,7 +65,7 @@ export class Lane {
   }
 
   /**
-   * Plays a run. With `twice`, it plays it again in the same thread, without the streams.
+   * Plays a run. With `twice`, repeats the run in the same thread, without writing to the output streams.
    * @throws UsageError if the scenario is wrong.
    */
   async play(job: Job, listener: Audience, { twice, isLate }: PlayOptions = {}): Promise<Outcome> {
@@ -93,10 +93,10 @@ export class Lane {
     }
   }
 
-  /** Repeats a failed run in a fresh thread, and shrinks it if it is the same there. After a signal, it returns what it knows. */
+  /** Repeats a failed run in a fresh thread, and shrinks it if the failure repeats. If interrupted, returns the result so far. */
   async examine(failed: Ended, options: ExamineOptions = {}): Promise<Ended> {
     const ended: Ended = { ...failed, isExamined: true }
-    // A workload of hours is too long to be played many times.
+    // Do not shrink a workload that runs for hours, because shrinking replays it many times.
     const isLong = !isOfScenario(ended.verdict) && ended.verdict.steps > SHRINK_STEPS_MAX.workload
     if (endingOf(ended) !== 'failed' || isLong) return ended
     return await unlessEnded(ended, async () => {
@@ -106,7 +106,7 @@ export class Lane {
       if (schedule === undefined) return ended
       const shrunk = await this.#shrink(ended.verdict, schedule, options)
       if (shrunk.verdict === ended.verdict) return { ...ended, shrunk }
-      // The repro file has to repeat in a new process, and this thread has played other runs.
+      // Verify the shrunk run in a fresh thread, because the repro file has to work without any state left by earlier runs.
       const fresh = await unlessEnded(shrunk.verdict, () => this.#playFresh(shrunk.verdict))
       if (isSame(shrunk.verdict, fresh)) return { ...ended, shrunk }
       return { ...ended, verdict: shrunk.verdict, twin: fresh }
@@ -164,7 +164,7 @@ export class Lane {
           return failed(played)
         } catch (error) {
           if (!(error instanceof ThreadEnded || error instanceof UsageError)) throw error
-          // Other faults may make the program hang or spin. Each attempt would take long, and the failure so far is worth reporting.
+          // Stop shrinking and keep the failure so far. The changed faults may make the program hang, so further attempts would be slow.
           isDead = true
           return undefined
         }

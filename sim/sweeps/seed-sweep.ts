@@ -12,7 +12,7 @@ import type { WorkerPool } from './worker-pool.ts'
 export interface SweepOptions {
   /** How many runs are played at the same time. */
   readonly lanes: number
-  /** Real time after which no run begins, except the first, and long runs end. */
+  /** The time budget in real milliseconds. After it, long runs are interrupted and no new run starts, except the very first. */
   readonly budgetMs?: number | undefined
   /** Whether to play each seed twice, and not only some. */
   readonly twice?: boolean | undefined
@@ -82,7 +82,7 @@ class Sweep {
       const seed = this.#next++
       const outcome = await this.#playSeed(lane, seed)
       if (outcome.type === 'interrupted') break
-      // A program that hangs or fills the memory would do so with most seeds, and each would take long.
+      // Stop the sweep: a program that hangs or runs out of memory would do so with most seeds, each time slowly.
       if (outcome.type === 'died' && this.#pool.scenario !== undefined) this.#isStopped = true
       this.#totals.add(seed, outcome)
       await this.#options.ended(seed, outcome)
@@ -134,7 +134,7 @@ class Sweep {
     return await lane.explain(outcome)
   }
 
-  /** The lowest failing seeds of each check are examined, so a failure waits for the seeds before it. */
+  /** Decides whether to examine a seed's failure. It waits for earlier seeds, because only each check's lowest failing seeds qualify. */
   async #decide(playing: Promise<Outcome>, earlier: readonly Promise<unknown>[]): Promise<boolean> {
     const outcome = await playing
     const check = outcome.type === 'ended' ? failureOf(outcome.verdict)?.check : undefined

@@ -1,4 +1,4 @@
-// The entry point of worker threads. The `lyre` command has its own, so that it also works as one bundled file.
+// The entry point of worker threads. The `lyre` command has a separate one, so that the command works as a single bundled file.
 
 import { playTasks } from './worker-tasks.ts'
 

@@ -38,12 +38,12 @@ export interface ScenarioSettings {
   readonly calmMs?: number | undefined
   /** Left out if it is not given, because earlier copies of Lyre refuse the key. */
   readonly wifi?: RunWifi
-  /** Left out if it is not given, for the same reason. */
+  /** Left out if it is not given, because earlier copies of Lyre refuse the key. */
   readonly strict?: boolean
   readonly capacity?: CapacityTrial
 }
 
-/** A run to play. Only the thread can plan the run of a scenario, because it knows the machines. */
+/** A run to play: a finished plan, or scenario settings. Only the thread can plan a scenario, because only it knows the machines. */
 export type Job =
   | { readonly plan: Plan | ScenarioPlan }
   | { readonly settings: ScenarioSettings & { readonly seed: number } }

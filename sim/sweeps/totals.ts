@@ -13,10 +13,10 @@ export interface Seeds {
 /** How many seeds a scenario plays by default. */
 export const SCENARIO_SEEDS = 100
 
-/** The endings that make a sweep fail, the worst first. If two runs of a seed differ, no other result can be repeated. */
+/** The endings that fail a sweep, the worst first. Nondeterminism is the worst, because it makes all other results unrepeatable. */
 const BAD_ENDINGS = ['nondeterministic', 'failed', 'died'] as const
 
-/** Programs may put changing text into warnings. */
+/** Limit on distinct warnings, because a program may put different text into each one. */
 const WARNINGS_MAX = 20
 
 /** The results of a sweep so far. */
@@ -87,8 +87,8 @@ export class Totals {
   }
 
   /**
-   * The `sometimes` checks that fail the sweep. They are checked only if many seeds ran and all passed: a failure ends a run early,
-   * and the speed of the machine decides how many seeds fit into a budget.
+   * The `sometimes` checks that were never true, which fails the sweep. Empty unless there are several seeds and all of them ran and
+   * passed, because a failure ends a run early, and a time budget makes the number of runs depend on the machine's speed.
    */
   get missed(): string[] {
     if (this.of === 1 || this.passed < this.of) return []

@@ -13,12 +13,12 @@ export interface Interval {
   readonly seconds: number
 }
 
-/** `loops`: one callback does not return. `crawls`: callbacks never finish a virtual second. `waits`: it idles on something real. */
+/** `loops`: a callback never returns. `crawls`: callbacks run, but a virtual second never ends. `waits`: idle, awaiting something real. */
 export type Hang = 'loops' | 'crawls' | 'waits'
 
 /** Time between two reports. */
 export const WATCH_GAP_MS = 250
-/** A process with a smaller share of a processor is idle. */
+/** A thread that uses less than this share of a processor counts as idle. */
 const IDLE_SHARE = 0.02
 /** A virtual second, or the loading of a file, may take this many times as long as one callback. */
 const LIMIT_FACTOR = 6

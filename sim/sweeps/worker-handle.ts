@@ -20,7 +20,7 @@ import { stackOf } from './worker-stack.ts'
 /** Receives the output of a run. */
 export interface Audience {
   progress?(progress: AnyProgress): void
-  /** Each function gets the lines of its stream. The run waits if several promises are still pending. */
+  /** A writer for each output stream. The run blocks while several of the returned promises are pending (backpressure). */
   readonly streams?: Partial<Record<Stream, (text: string) => Promise<void> | void>>
 }
 
@@ -47,10 +47,10 @@ export class ScenarioRefused extends UsageError {
   }
 }
 
-/** Nearly all objects are short-lived. A larger young generation is collected less often. */
+/** The size of V8's young generation. Large, because nearly all objects are short-lived, and a larger one is collected less often. */
 const YOUNG_MIB = 96
 const HANG_MS = 10_000
-/** On a slow machine, a callback may take this many times as long as the thread took to start. */
+/** Scales the hang limit on a slow machine: a callback may take this many times as long as the thread took to start. */
 const HANG_STARTS = 20
 
 const HANGS: Readonly<Record<Hang, string>> = {
@@ -78,7 +78,7 @@ export class RunThread {
   constructor(options: ThreadOptions) {
     const { entry, scenario, compiler, heapMib } = options
     this.#options = options
-    // What a file prints while it is imported would appear once for each thread, and between lines of JSON.
+    // Mute a scenario's thread. What the file prints on import would appear once per thread, and between lines of JSON output.
     const isMuted = scenario !== undefined
     this.#worker = new Worker(entry, {
       workerData: { lyre: 'sim', shared: this.#shared, scenario, compiler } satisfies Setup,
@@ -141,7 +141,7 @@ export class RunThread {
     })
   }
 
-  /** Lyre's own workloads are not watched: with thousands of nodes, a virtual second takes minutes. */
+  /** Starts the hang watchdog, for scenarios only. In a workload with thousands of nodes, a virtual second can take minutes. */
   #beginWatch(): void {
     if (this.#options.scenario === undefined || this.#hangMs === undefined) return
     this.#watchdog = new Watchdog(this.#hangMs)
@@ -193,7 +193,7 @@ export class RunThread {
 /** The warnings already shown, because all threads print the same ones. */
 const passedOn = new Set<string>()
 
-/** Shows the misspelt options that a scenario has outside of its programs. */
+/** Forwards warnings about misspelt options to stderr, once each. They come from scenario code outside of its programs. */
 function passOnOptionWarnings(text: string): void {
   for (const line of text.split('\n').filter(isOptionWarning)) {
     if (!passedOn.has(line)) process.stderr.write(`${line}\n`)

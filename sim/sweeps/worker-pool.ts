@@ -11,7 +11,7 @@ import { RunThread, ScenarioRefused, ThreadEnded } from './worker-handle.ts'
 
 /** What the threads of a pool play. */
 export interface PoolOptions {
-  /** The file that calls playTasks(). A scenario runs with the Lyre of its own project, if it has one. */
+  /** The worker entry point, which calls playTasks(). A scenario uses the Lyre installed in its own project instead, if there is one. */
   readonly entry: string | undefined
   /** The path of the scenario, as the user gave it. Without it, the threads play Lyre's own workloads. */
   readonly scenario?: string | undefined
@@ -27,7 +27,7 @@ export interface PoolOptions {
 export const CORES = availableParallelism()
 
 const MIB = 2 ** 20
-/** The share of the memory for all threads. A thousand nodes need more than the default of Node.js. */
+/** The share of the machine's memory that all threads may use together. Node.js's default limit is too small for a thousand nodes. */
 const MEMORY_SHARE = 0.75
 /** The heap limit for a scenario. A program that leaks reaches it in seconds, without using up the machine's memory. */
 const SCENARIO_HEAP_MIB = 2_048
@@ -38,7 +38,7 @@ export class WorkerPool {
   readonly #scenario: string | undefined
   readonly #entry: string
   readonly #heapMib: number
-  /** Buffers are outside of the heap, so only the size of the process shows that a program leaks them. */
+  /** Limit on the process's resident size. It catches leaked buffers, which do not count towards the heap limit. */
   readonly #rssBytesMax: number
   readonly #threads = new Set<RunThread>()
   readonly #timer: NodeJS.Timeout
@@ -115,7 +115,7 @@ export class WorkerPool {
 
   readonly #abort = (): void => void this.end()
 
-  /** Node.js 20 reports processor time only for the whole process, so it is split evenly among the busy threads. */
+  /** Reports elapsed time to the watchdogs. CPU time is split evenly among busy threads, because Node.js 20 only reports the total. */
   #watch(): void {
     const before = this.#watched
     this.#watched = { at: performance.now(), usage: process.cpuUsage() }
@@ -141,7 +141,7 @@ function pathOf(scenario: string): string {
   )
 }
 
-/** The thread entry of the Lyre that a file imports. Nodes and libraries such as `lyre/files` must come from the same copy. */
+/** The worker entry point of the Lyre copy that `file` imports. Nodes and libraries such as `lyre/files` must come from one copy. */
 export function entryNear(file: string): string | undefined {
   const manifest = resolveFrom(file, 'lyre/package.json')
   const entry = manifest && join(dirname(manifest), 'dist/sim/thread.js')

@@ -2,7 +2,7 @@
 
 import type { Worker } from 'node:worker_threads'
 
-/** How long a thread may take to report its stack. Without an answer, the report of the hang has no line. */
+/** How long to wait for a thread's stack. After that, the hang is reported without a source location. */
 const ANSWER_MS = 3_000
 
 /** The stack of a busy thread. Only the inspector can interrupt it, and not every runtime has one. */

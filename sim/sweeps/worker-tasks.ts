@@ -124,7 +124,7 @@ function playScenario(
   )
 }
 
-/** Sends the progress and the lines of one run. It waits if they are written too slowly. */
+/** Sends one run's progress and output lines to the main thread. It blocks if the main thread writes them too slowly. */
 class RunOutput {
   /** The lines that are not sent yet. */
   readonly #texts: Map<Stream, string>
@@ -155,7 +155,7 @@ class RunOutput {
     return (line) => {
       const text = this.#texts.get(stream) + line
       this.#texts.set(stream, text)
-      // The last line that a program prints may be the clue to its endless loop.
+      // Flush printed lines at once, because the last one may be the clue to an endless loop.
       if (text.length >= LINES_LENGTH || stream === 'printed') this.flush()
     }
   }

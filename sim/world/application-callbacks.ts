@@ -3,7 +3,7 @@
 import type { Host, StreamHandlers } from '../../src/host/host.ts'
 import type { Process } from './network.ts'
 
-/** Passes the callbacks of sockets through the application of the process, if it has one. Process.run() does it for all others. */
+/** Wraps a host so that socket callbacks run in the context of the process's application, if any. Process.run() covers other callbacks. */
 export function withApplication(host: Host, process: Process): Host {
   const { datagrams, streams, multicastDns } = host
   const entering = <Handlers extends object>(handlers: Handlers, keys: (keyof Handlers)[]) => {

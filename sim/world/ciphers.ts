@@ -1,5 +1,5 @@
-// The cryptography of simulated nodes. It is fast and not secure: no simulated program tries to break it. But a wrong key or a
-// changed byte fails here, too.
+// Fast, insecure stand-ins for the cryptography of nodes, since no simulated program tries to break it. They still detect a wrong key or a
+// changed byte.
 
 import { concatenate, isEqual } from '../../protocol/base/bytes.ts'
 import type { Cipher, Ciphers, KeyPair } from '../../src/host/host.ts'
@@ -48,7 +48,7 @@ function keyPairOf(secretKey: Uint8Array): KeyPair {
   return { publicKey: inverted(secretKey), secretKey }
 }
 
-/** Both sides get the same key, because XOR does not depend on the order. */
+/** A stand-in for key agreement. Both sides derive the same key, because XOR is commutative. */
 function agree({ secretKey }: KeyPair, theirs: Uint8Array): Uint8Array | undefined {
   if (theirs.every((octet) => octet === 0)) return undefined
   const other = inverted(theirs)
@@ -64,7 +64,7 @@ function multiply({ secretKey }: KeyPair, point: Uint8Array): Uint8Array | undef
 /** A stand-in for SHA-512, with the same output size. */
 function digest(data: Uint8Array): Uint8Array {
   const lanes = new Uint32Array(mix(new Uint8Array(0), data).buffer)
-  // Each word of mix() depends on an eighth of the bytes only.
+  // Combine all words of mix() into each output word, because each of them depends on only an eighth of the input.
   const words = new Uint32Array(16).map((_, index) =>
     lanes.reduce((word, lane) => {
       const product = Math.imul(word ^ lane, 0x9e3779b1)
@@ -105,7 +105,7 @@ const cipher: Cipher = {
   },
 }
 
-/** XORs the first `count` bytes with the pad `once`. A second call restores them. */
+/** XORs the first `count` bytes with the repeating `pad`. A second call restores them. */
 function hide(bytes: Uint8Array, count: number, pad: Uint8Array): void {
   for (let index = 0; index < count; index++) {
     bytes[index] = (bytes[index] as number) ^ (pad[index % pad.length] as number)
@@ -114,6 +114,6 @@ function hide(bytes: Uint8Array, count: number, pad: Uint8Array): void {
 
 function tagOf(message: Uint8Array, pad: Uint8Array): Uint8Array {
   const hash = mix(pad, message)
-  // Each half of the hash depends on half of the bytes only.
+  // XOR the two halves of the hash, because each half depends on only half of the input.
   return hash.subarray(TAG_BYTES).map((octet, index) => octet ^ (hash[index] as number))
 }

@@ -41,8 +41,8 @@ export class VirtualClock {
   }
 
   /**
-   * Schedules an entry and replaces its earlier time. An entry that is postponed keeps its place in the heap, because timers are
-   * postponed often and run rarely.
+   * Schedules or reschedules an entry. A postponed entry keeps its old place in the heap, which saves work, because timers are postponed
+   * often and rarely fire.
    */
   set(entry: ClockEntry, atUs: number): void {
     const at = atUs < this.nowUs ? this.nowUs : atUs
@@ -96,7 +96,7 @@ export class VirtualClock {
     const at = this.#ats[0] as number
     const entry = this.#entries[0] as ClockEntry
     this.#pop()
-    // An entry that was moved to an earlier time is in the heap twice. It has run already.
+    // Skip a stale heap item. An entry that was moved to an earlier time is in the heap twice, and has already run.
     if (entry.queuedAt !== at) return
     entry.queuedAt = Number.POSITIVE_INFINITY
     if (entry.at > at) {
@@ -116,7 +116,7 @@ export class VirtualClock {
     const ats = this.#ats
     const orders = this.#orders
     const entries = this.#entries
-    // A new entry stays behind all others of the same time.
+    // Sift up, but not past entries with the same time, so that those run in insertion order.
     while (index > 0) {
       const parent = (index - 1) >> 1
       const parentAt = ats[parent] as number

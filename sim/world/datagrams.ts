@@ -1,5 +1,5 @@
-// UDP between machines. With many nodes, a run spends most of its time on receiving beacons, because their number grows with the square
-// of the nodes. So a broadcast is a single entry of the clock for all receivers with the same kind of link.
+// UDP between machines. For speed, a broadcast is a single clock entry for all receivers with the same link settings. Large runs spend most
+// of their time on delivering beacons, whose number grows with the square of the node count.
 
 import { NetworkError } from '../../src/errors.ts'
 import type {
@@ -153,7 +153,7 @@ export class VirtualSocket implements DatagramSocket, OpenSocket {
       return
     }
     network.history.datagram('delivered', datagram, process.node)
-    // A test may change the bytes that its bare host receives. Nodes only read them.
+    // Copy the bytes for a test's bare host, which may modify them. Nodes only read them.
     const isBare = process.awaited === 'all'
     this.handlers.receive(isBare ? datagram.bytes.slice() : datagram.bytes, datagram.from)
     if (isBare) network.woke()
@@ -244,7 +244,7 @@ class DatagramInFlight implements ClockEntry {
     else this.#schedule(network.path(this.#machine, this.#receiver).delayUs())
   }
 
-  /** Sends it over WiFi, and then calls `travel` for the rest of its way. */
+  /** Sends the datagram over WiFi, and then calls `travel` for the rest of its way. */
   #cross(air: Air, to: Packet['to'], travel: () => void): void {
     sendDatagram(this, { from: air.stationOf(this.#machine), to }, (reason) => {
       if (reason === undefined) travel()
@@ -271,7 +271,7 @@ class DatagramInFlight implements ClockEntry {
     this.#cross(air, 'all', () => this.#travelToAll())
   }
 
-  /** Sends one flight for each kind of link, because receivers with the same kind of link receive it at the same time. */
+  /** Sends one copy of a broadcast per distinct link setting, because receivers with the same settings get it at the same time. */
   #travelToAll(): void {
     const { network } = this.socket.process
     const links = new Set([network.link])
@@ -337,7 +337,7 @@ class DatagramInFlight implements ClockEntry {
     clock.set(this, clock.nowUs + delayUs)
   }
 
-  /** A sleeping radio receives datagrams when it wakes up. Its access point keeps them until then. */
+  /** Handles the arrival at a socket. If the receiver's radio is in power saving, delivery waits until the radio wakes up. */
   #arrive(socket: OpenSocket): void {
     const { network, machine } = socket.process
     if (this.#subnet.air !== undefined) {
@@ -363,7 +363,7 @@ class DatagramInFlight implements ClockEntry {
     return true
   }
 
-  /** Delivers it, unless a partition or the link prevents that. */
+  /** Delivers the datagram, unless a partition or a link fault drops it. */
   #reach(socket: OpenSocket): void {
     const { network, machine, node } = socket.process
     if (machine === this.#machine || (network.harmless && !network.isPartitioned)) {
@@ -408,7 +408,7 @@ class DatagramInFlight implements ClockEntry {
     if (doubles) flight.#later(socket, 1 + path.delayUs())
   }
 
-  /** Delivers it to one socket after a delay. */
+  /** Delivers the datagram to one socket after a delay. */
   #later(socket: OpenSocket, delayUs: number): void {
     const { network, machine, node } = socket.process
     network.clock.after(delayUs, () => {

@@ -196,7 +196,7 @@ export interface HistoryObserver {
 
 type ObserverMethod = keyof HistoryObserver
 
-// The first number of each record in the digest. Digests may differ between versions of Lyre.
+// The type codes with which records begin in the digest. Digests may differ between versions of Lyre.
 const DATAGRAM = { sent: 1, delivered: 2, dropped: 3 } as const
 const OCTETS = { written: 4, delivered: 5 } as const
 const MESSAGE = { written: 6, delivered: 7 } as const
@@ -392,7 +392,7 @@ export class HistoryRecorder {
   }
 }
 
-/** JSON writes Infinity as null. */
+/** A JSON replacer that writes numbers as strings, because JSON would turn Infinity into null. */
 function plain(_key: string, value: unknown): unknown {
   return typeof value === 'number' ? String(value) : value
 }

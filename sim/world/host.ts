@@ -45,7 +45,7 @@ export function createHost(
         return {
           port: server.port,
           close() {
-            // stop() of a node waits until its connections are closed.
+            // The node is stopping. Wake the loop after each callback, because stop() waits until its connections are closed.
             if (process.awaited !== 'all') process.awaited = 'end'
             server.close()
           },
@@ -88,7 +88,7 @@ export function createHost(
   }
 }
 
-/** Has no subscribers, because code outside the simulation must not influence it. */
+/** Diagnostics channels without subscribers, because code outside the simulation must not influence a run. */
 const NO_CHANNELS: Host['channels'] = { hasSubscribers: () => false, publish() {} }
 
 /** Looks up the name of a machine. */
@@ -129,7 +129,7 @@ class VirtualTimer implements Timer {
         // After a pause, an earlier queued callback may have cancelled this timer.
         if (this.#at === Number.POSITIVE_INFINITY) return
         const { stopCount } = process.machine.clock
-        // The clock stands still while the machine sleeps, so the timer may be too early.
+        // Rearm the timer if it fired early, which happens because the machine's clock stands still during sleep.
         if (stopCount > this.#stopCount && process.now < this.#at) this.set(this.#at)
         else callback()
       }),

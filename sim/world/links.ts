@@ -145,7 +145,7 @@ export class Path {
   #delays: Random | undefined
   #faults: PathFaults | undefined
 
-  /** @param fork creates random numbers for one purpose. Most paths need none, so they are created late. */
+  /** @param fork creates the random generator for one purpose. It is called lazily, because most paths need none. */
   constructor(
     ends: { readonly from: number; readonly to: number },
     link: PathSettings,

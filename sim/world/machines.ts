@@ -67,7 +67,7 @@ export class MachineClock {
   #rate = 1
   /** When the current rate began, in true microseconds. */
   #sinceUs = 0
-  /** The time of this clock at that moment. */
+  /** This clock's reading at `#sinceUs`. */
   #shownMs = 0
   #bootCount = 0
   /** What to add to the monotonic clock to get the uptime. Undefined while the machine is off. */
@@ -78,7 +78,7 @@ export class MachineClock {
     this.#startMs = startMs
   }
 
-  /** Starts the uptime if the machine is off. @returns the number of its present boot. */
+  /** Boots the machine if it is off, which restarts the uptime. @returns the number of the current boot. */
   boot(nowUs: number): number {
     if (this.#uptimeOffsetMs !== undefined) return this.#bootCount
     this.#uptimeOffsetMs = -this.ms(nowUs)
@@ -115,7 +115,7 @@ export class MachineClock {
     return this.#startMs + Math.floor(nowUs / 1_000 + this.wrongMs)
   }
 
-  /** Continues at `ms` after the machine slept, because its clock stood still. */
+  /** Resumes the monotonic clock at `ms` after a sleep, during which it stood still. */
   standStill(ms: number, nowUs: number): void {
     this.stopCount++
     if (this.#uptimeOffsetMs !== undefined) this.#uptimeOffsetMs += this.ms(nowUs) - ms
@@ -130,7 +130,7 @@ export class MachineClock {
       this.#rate === 1 && this.#sinceUs === 0
         ? Math.ceil(ms * 1_000)
         : this.#sinceUs + Math.ceil(((ms - this.#shownMs) * 1_000) / this.#rate)
-    // A timer must not fire early, even by a rounding error: it would then be set for the same time again.
+    // Correct rounding errors upwards. A timer that fired early would be set for the same time again.
     while (this.ms(atUs) < ms) atUs++
     return atUs
   }

@@ -18,7 +18,7 @@ export class VirtualMulticastDnsSocket implements MulticastDnsSocket {
   readonly #process: Process
   readonly #address: Address
   readonly #listener: VirtualSocket
-  /** Bound to the address of the interface, so that it sends there, and fails if the interface is gone. */
+  /** The sending socket. It is bound to the interface's address, so that it sends on that interface and fails if the interface is gone. */
   readonly #sender: VirtualSocket
 
   /** @throws NetworkError if the address or port is not available. */

@@ -1,5 +1,5 @@
-// Carries messages as objects instead of bytes, which makes large simulations fast. Like ZmtpLink, it writes in order, counts
-// bytes, and applies the same limits. Content exists only once, however many nodes receive it.
+// Carries messages as objects instead of bytes, which makes large simulations fast. Like ZmtpLink, it writes in order, counts bytes, and
+// applies the same limits. All receivers share one copy of the content.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { WireError } from '../../protocol/base/errors.ts'
@@ -33,7 +33,7 @@ interface Greeting {
   readonly continues: boolean
   readonly received: number
   readonly jam: JamClaim | undefined
-  /** Stands for the handshake in which both sides of a sealed network prove that they have its key. */
+  /** Replaces the handshake in which both sides of a sealed network prove that they have the network key. */
   readonly membership: Membership
 }
 
@@ -127,7 +127,7 @@ class MessageLink extends Link {
     this.#queue({ message: undefined, control: greeting, bytes: READY_BYTES })
   }
 
-  /** The other side sent its greeting. An accepted link answers now, like an inbox that waits for READY first. */
+  /** Handles the peer's greeting. An accepted link sends its own greeting only now, as a real inbox waits for READY first. */
   #handleGreeting(theirs: Greeting): LinkEvent {
     const { membership } = this.#options
     if (!membership.sharesKeyWith(theirs.membership)) {
@@ -255,7 +255,7 @@ class MessageLink extends Link {
     return again.filter(({ message }) => message !== undefined && isContent(message)).length
   }
 
-  /** Sends at once, unless earlier messages still wait. */
+  /** Sends a control chunk at once, or queues it behind messages that are still waiting. */
   #sendControl(control: Control, bytes: number): void {
     const chunk: Chunk = { message: undefined, control, bytes }
     if (this.#output === undefined) (this.stream as End).send(chunk, bytes)
@@ -314,7 +314,7 @@ const LATE: Chunk = {
   bytes: 0,
 }
 
-/** Each type has its own object literal, because a spread would cost more than all other work for a small message. */
+/** Builds a message from a command. Each type has its own object literal, because a spread would dominate the cost of a small message. */
 function messageOf(command: ZreCommand, sequence: number): ZreMessage {
   switch (command.type) {
     case 'whisper':

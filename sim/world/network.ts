@@ -26,7 +26,7 @@ const ORDINARY = { family: 'IPv4', broadcasts: true } as const
 export interface Subnet {
   readonly name: string
   readonly index: number
-  /** The length of its prefix, if it is smaller than /16. */
+  /** The prefix length, if the subnet is smaller than a /16. */
   bits?: number
   broadcast: string
   /** Sockets by UDP port. The lists are copy-on-write, so they are safe to iterate while sockets open and close. */
@@ -79,7 +79,7 @@ export class SimulatedMachine {
   readonly paths: (Path | undefined)[] = []
   readonly clock: MachineClock
   settings: MachineSettings = MACHINE_DEFAULTS
-  /** WiFi power saving in microseconds: datagrams from other machines arrive at multiples of it. */
+  /** The wake-up interval of WiFi power saving, in microseconds. Datagrams from other machines arrive only at multiples of it. */
   powerSaveUs = 0
   /** Whether it has power. */
   isOn = false
@@ -194,7 +194,7 @@ export class Process {
    * node stops.
    */
   awaited: 'all' | 'end' | 'nothing' = 'nothing'
-  /** Only scenarios set it, before the node starts. */
+  /** The program that runs beside the node. Only scenarios set it, before the node starts. */
   application: Application | undefined
   #timersMax = TIMERS_MAX
   /** Callbacks queued while it is paused, in order. */
@@ -584,7 +584,7 @@ export class SimulatedNetwork {
     this.retry()
   }
 
-  /** Remembers a connection that cannot acknowledge at present. */
+  /** Registers a connection that cannot send its ACK at present, so that retry() tries again. */
   block(end: OpenConnection): void {
     this.#blocked.add(end)
   }
@@ -593,7 +593,7 @@ export class SimulatedNetwork {
     this.#blocked.delete(end)
   }
 
-  /** Lets blocked connections try again, because something has improved. */
+  /** Lets blocked connections try again. Call it when a fault may have ended. */
   retry(): void {
     for (const end of [...this.#blocked]) end.retry()
   }

@@ -13,7 +13,7 @@ export class Random {
 
   /** @param seed an integer from 0 to 2^53 - 1. */
   constructor(seed: number)
-  /** @param key the key of the generator that this one is forked from, and the name of the fork. */
+  /** Creates a fork. @param key with `lock`, identifies the parent generator. @param name the name of the fork. */
   constructor(key: number, lock: number, name: string)
   constructor(seed: number, lock?: number, name = '') {
     const high = lock ?? Math.floor(seed / 0x1_0000_0000)
@@ -80,8 +80,8 @@ export class Random {
   }
 
   /**
-   * An integer from an exponential distribution with this mean, rounded down. Von Neumann's method only compares numbers: it
-   * draws until a number is larger than the one before. The count of numbers decides, and the first number is the fraction.
+   * An exponentially distributed integer with this mean, rounded down. Uses von Neumann's method, which needs only comparisons: it draws
+   * numbers while they fall. The length of that run decides whether the first number is accepted as the fraction.
    */
   exponential(mean: number): number {
     for (let whole = 0; ; whole++) {

@@ -49,8 +49,8 @@ export interface DataInFlight {
 }
 
 /**
- * Delivers one packet. It contains as many bytes as fit, in order: data that was sent at the same time or, in a repeated packet,
- * all data that should have arrived by then.
+ * Delivers one packet, filled in order with data that was sent at the same time as `first`. A retransmission at `againUs` takes all data
+ * that should have arrived by then.
  */
 export function deliverPacket(first: DataInFlight, againUs: number | undefined): void {
   let freeBytes = PACKET_BYTES

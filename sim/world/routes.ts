@@ -4,7 +4,7 @@ import type { Path } from './links.ts'
 import type { Card, SimulatedMachine, SimulatedNetwork } from './network.ts'
 import type { Station } from './wifi/shared-channel.ts'
 
-/** Takes the place of both cards if a connection stays within its machine. */
+/** A placeholder for both network cards of a connection that stays within one machine. */
 const INSIDE = { connected: true, address: '' }
 
 /** The way that the data of one side of a connection takes. */
@@ -18,7 +18,7 @@ export interface Route {
   readonly isDead: boolean
 }
 
-/** A machine at the access point of one of its cards. Undefined without WiFi, and within a machine. */
+/** The WiFi station of a machine's network card. Undefined without WiFi, and for a connection within one machine. */
 export function stationAt(card: Route['near'], machine: SimulatedMachine): Station | undefined {
   return 'subnet' in card ? card.subnet.air?.stationOf(machine) : undefined
 }

@@ -30,7 +30,7 @@ export class SimulatedNodeRecord implements SimulatedNode {
     process.node = this
   }
 
-  /** While a node with logs stops, wakes the loop after each callback, because stop() waits for connections outside of the mesh. */
+  /** Makes the loop wake after each callback while a logging node or a collector stops, because stop() awaits the log connections. */
   await(change: 'start' | 'stop'): void {
     if (this.options.log === undefined && this.logPort === undefined) return
     this.process.awaited = change === 'stop' ? 'end' : 'nothing'

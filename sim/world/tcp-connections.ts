@@ -21,9 +21,7 @@ import { Flow, SEGMENT_BYTES } from './wifi/tcp.ts'
 /** Sentinel for a missing time or number. Infinity would be boxed, which costs memory in each object. */
 const NONE = -1
 
-/**
- * One side of a connection. It keeps sent data until the data arrives. The clock runs it at the time of the next arrival.
- */
+/** One side of a TCP connection. It holds its sent data until delivery, and is the clock entry for the next arrival. */
 export class End implements ClockEntry, Stream {
   at = Number.POSITIVE_INFINITY
   queuedAt = Number.POSITIVE_INFINITY
@@ -32,7 +30,7 @@ export class End implements ClockEntry, Stream {
   /** Empty until the address is known, like `remoteAddress`. */
   localAddress = ''
   remoteAddress = ''
-  /** Bytes that have not left yet. */
+  /** Bytes that are queued and not sent yet. */
   backlogBytes = 0
   readonly #path: Path
   readonly #to: Address
@@ -48,7 +46,7 @@ export class End implements ClockEntry, Stream {
   /** A linked list of data that was not sent yet. */
   #backlog: Chunk | undefined
   #backlogLast: Chunk | undefined
-  /** Bytes of the first chunk of the backlog that have left. */
+  /** How many bytes of the backlog's first chunk have been sent. */
   #sentBytes = 0
   /** A linked list of data on its way to the other side. */
   #inFlight: Chunk | undefined
@@ -60,7 +58,7 @@ export class End implements ClockEntry, Stream {
   #unackedBytes = 0
   /** When the link finishes sending the data queued so far, given its limited bandwidth. */
   #freeUs = 0
-  /** Whether the owner waits for drain(). */
+  /** Whether a write was queued in the backlog, so that drain() has to be called once the backlog is empty. */
   #hasGrown = false
   /** Bytes that were read but not acknowledged. */
   #readBytes = 0
@@ -97,7 +95,7 @@ export class End implements ClockEntry, Stream {
   static dial(process: Process, to: Address): End {
     const { network, machine } = process
     const connection = ++network.connectionCount
-    // Uses the existing string, because each dial passes a new copy, which would take memory.
+    // Reuse the card's address string to save memory, because each dial passes a new copy.
     const address = network.cardAt(to.address)?.address ?? to.address
     const route = routeTo(network, machine, to.address)
     const end = new End(process, { connection, to: { address, port: to.port } }, route)
@@ -133,7 +131,7 @@ export class End implements ClockEntry, Stream {
     return this.#path
   }
 
-  /** The side whose data arrives here. This side, if there is no other one. */
+  /** The opposite side, whose data arrives here. Falls back to this side if there is none. */
   get incoming(): End {
     return this.#other ?? this
   }
@@ -146,7 +144,7 @@ export class End implements ClockEntry, Stream {
     return this
   }
 
-  /** Sends bytes. They are copied when they leave. */
+  /** Sends bytes. They are copied only when they leave the backlog. */
   write(...parts: readonly Uint8Array[]): boolean {
     for (const part of parts) if (part.length > 0) this.send(part, part.length)
     return this.#backlog === undefined
@@ -186,7 +184,7 @@ export class End implements ClockEntry, Stream {
     if (this.#backlog === undefined) this.#launch('end', undefined, 0)
   }
 
-  /** Closes at once, and drops what has not left. */
+  /** Closes at once, and drops unsent data. */
   destroy(): void {
     if (this.#state === 'over') return
     const hasSentEnd = this.#state === 'ending' && this.#backlog === undefined
@@ -280,7 +278,7 @@ export class End implements ClockEntry, Stream {
     if (type === 'dial' && this.#isAnswerLost()) return this.#lose(type)
     if (!lossy) this.#failedUs = NONE
     while (lossy && chunk.missingBytes > 0) {
-      // The last attempt is not acknowledged, so the next one is already scheduled.
+      // Wait for the retransmission that is already scheduled, because the last attempt was not acknowledged.
       if (this.at !== Number.POSITIVE_INFINITY) return false
       const { nowUs } = this.process.network.clock
       if (this.#path.faults.losesPacket(nowUs))
@@ -292,7 +290,7 @@ export class End implements ClockEntry, Stream {
     return true
   }
 
-  /** After a repeated packet, TCP waits for the acknowledgement before it sends more. */
+  /** Simulates the ACK of a retransmitted packet, which TCP awaits before it sends more. The ACK may be lost too. */
   #awaitAnswer(): void {
     if (this.#isAnswerLost()) this.#lose('load')
     else this.#failedUs = NONE
@@ -473,7 +471,7 @@ export class End implements ClockEntry, Stream {
     if (!this.#isPaused && this.process.state === 'running') this.#read()
   }
 
-  /** Takes the bytes of a chunk that still arrive before a reset. */
+  /** Delivers the part of a chunk that precedes a planned reset, and then resets the connection. */
   #takePart(chunk: Chunk): void {
     const other = this.#other as End
     const bytes = other.#resetBytes
@@ -544,7 +542,7 @@ export class End implements ClockEntry, Stream {
     if (other.#backlog !== undefined) other.#send()
   }
 
-  /** The other side has closed. This side closes when everything that waits has been sent. */
+  /** Handles the other side's FIN. This side closes once its backlog has been sent. */
   #finish(): void {
     if (this.#state === 'open') {
       this.#state = 'ending'

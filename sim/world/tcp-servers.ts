@@ -57,7 +57,7 @@ export class Server implements OpenServer {
   }
 }
 
-/** Finds the server that accepts connections to an address. The last one counts, if several do. */
+/** Finds the server that listens on an address. If several do, the last one wins. */
 export function serverAt(
   { servers }: SimulatedMachine,
   { address, port }: Address,

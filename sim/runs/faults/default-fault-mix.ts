@@ -1,5 +1,5 @@
-// The faults that every program meets sooner or later, and that a correct one survives: about 15 in a minute. Most runs have many
-// faults of one theme and few others, because faults hide each other: a wrong clock does no harm on a machine that is cut off.
+// The default fault mix: faults that a correct program has to survive, about 15 per minute. Most runs focus on one theme of faults, because
+// faults mask each other: for example, a wrong clock does no harm on a machine that is cut off.
 
 import type { Random } from '../../world/random.ts'
 import type { Faults } from './fault-options.ts'
@@ -10,11 +10,11 @@ type Theme = 'crashes' | 'network' | 'pauses' | 'clocks'
 
 /** One kind of fault. */
 interface EverydayFault {
-  /** All runs with this theme have it, and more often. */
+  /** Runs with this theme always include the fault, at a higher rate. */
   readonly theme?: Theme
-  /** The probability that a run without a theme has it. */
+  /** The probability that a run without a theme includes the fault. */
   readonly share: number
-  /** @param gap turns the mean seconds between faults in a run without a theme into the milliseconds for this run. */
+  /** Draws the fault's settings. @param gap converts the usual mean interval in seconds to this run's interval in milliseconds. */
   draw(random: Random, gap: (seconds: number) => number): Partial<Faults>
 }
 
@@ -23,7 +23,7 @@ const THEMES: readonly (Theme | undefined)[] = [
   ...(['crashes', 'crashes', 'crashes', 'crashes', 'network', 'network'] as const),
   ...(['clocks', 'clocks', 'pauses', undefined, undefined] as const),
 ]
-/** How much more frequent the faults of the theme are, and how much rarer the others. */
+/** In a run with a theme, faults of that theme are this many times as frequent, and other faults this many times less likely. */
 const EMPHASIS = 2.5
 
 const FAULTS: Readonly<Record<string, EverydayFault>> = {
@@ -40,7 +40,7 @@ const FAULTS: Readonly<Record<string, EverydayFault>> = {
     share: 0.8,
     draw: (random, gap) => ({
       partitions: ['halves', 'coin', 'isolate', 'bridge', 'oneway'],
-      // Nodes only lose a peer after half a minute.
+      // Includes long partitions, because nodes drop a peer only after 30 seconds.
       partitionMs: random.pick([5_000, 30_000, 60_000]),
       partitionGapMs: gap(30),
     }),

@@ -14,17 +14,17 @@ type Duration = keyof Faults & `${string}Ms`
 /** A kind that a list of faults can name, such as `brownout`. It draws faults of scheduled kinds. */
 export interface NamedKind {
   /**
-   * Its fields of `Faults`, with the values for which a run works and the checker is reliable. The value in a list sets the field
-   * that has `usual`, or else the first one.
+   * This kind's fields of `Faults`, each with the range in which runs work and the checker is reliable. `name=value` in a fault list sets
+   * the field that has a `usual` value, or else the first field.
    */
   readonly limits: { readonly [Key in keyof Faults]?: Limit }
-  /** Defaults for the fields that the value in the list, or `swarm`, did not set. */
+  /** Returns defaults for this kind's fields that neither the fault list nor `swarm` has set. */
   implies?(faults: Required<Faults>): Partial<Faults>
   /** Draws its settings for swarm testing. Missing if `swarm` never includes this kind. */
   swarm?(random: Random): Partial<Faults>
   /** Whether it needs two machines. */
   readonly needsPeers?: boolean
-  /** Draws faults that also last during the calm. Like `storm`, it is not called if all its fields are off. */
+  /** Draws permanent faults, which last through the recovery period. Like `storm`, it is skipped if all fields of this kind are off. */
   always?(span: KindSpan): Schedule
   /** Draws the faults of one storm. */
   storm?(span: KindSpan): Schedule
@@ -37,7 +37,7 @@ export interface ScheduledKind<Name extends KindName = KindName> {
   readonly machinesMax?: number
   /** The checks of its own fields, for a schedule from a file. */
   readonly fields?: Readonly<Record<string, Check>>
-  /** Whether it needs a running node. A workload then redirects it to the next machine that has one. */
+  /** Whether the fault needs a running node. If so, a workload redirects the fault to the next machine that runs one. */
   readonly needsNode?: boolean
   /** Called when the fault is added to a player. */
   prepare?(fault: FaultOf<Name>, context: FaultContext): void
@@ -45,11 +45,11 @@ export interface ScheduledKind<Name extends KindName = KindName> {
   cause(fault: FaultOf<Name>, context: FaultContext): (Repair | undefined)[]
   /** What happened, such as `store slept for 3.1 s`. */
   describe(fault: FaultOf<Name>, phrases: Phrases): string
-  /** What happens to the disk of each machine, for the narrator. The history has all other effects. */
+  /** Describes the effect on each machine's disk, for the narrator, which learns of all other effects from the history. */
   ofDisks?(fault: FaultOf<Name>, nameOf: (machine: string) => string): [string, string][]
   /** The values of the option `spare` that exempt a machine from this fault. */
   sparedBy(fault: FaultOf<Name>): readonly SparedFault[]
-  /** Restricts the fault to machines that are not spared. Undefined if nothing is left. Default: it hits the rest of `machines`. */
+  /** Removes spared machines from the fault. Returns undefined if no fault remains. Default: filters `machines`. */
   spare?(
     fault: FaultOf<Name>,
     isHit: (machine: string) => boolean,
@@ -65,10 +65,10 @@ export interface KindSpan {
   /** The name of the kind. */
   readonly name: string
   readonly faults: Required<Faults>
-  /** The fields of this kind alone. */
+  /** The subset of `Faults` that belongs to this kind. */
   readonly own: Partial<Faults>
   readonly machines: readonly string[]
-  /** Fork it under a name that no other kind has, so that removing one kind does not change the others. */
+  /** Fork this generator under a name unique to the kind, so that removing one kind does not change the faults of the others. */
   readonly random: Random
   readonly at: number
   readonly ms: number
@@ -79,7 +79,7 @@ export const NO_REPAIR: Repair = () => {}
 
 /**
  * Draws faults at random intervals. All are repaired at the end of the storm, except stalls, which end by themselves.
- * @param draw gets the rest of the storm, and random numbers of its own.
+ * @param draw draws one occurrence. Its span covers the rest of the storm, and has a separate random generator.
  */
 export function recurring(
   gap: Duration,
@@ -101,7 +101,7 @@ export function recurring(
   }
 }
 
-/** A kind that hits one machine every 20 s on average. Its value is the longest time for which it lasts. */
+/** Defines a fault kind that hits one machine every 20 s on average. Its value in a fault list is the maximum duration. */
 export function lasting(kind: KindName, length: Duration, gap: Duration, usual: number): NamedKind {
   const draw = (span: KindSpan) => [{ kind, ...drawOne(span, span.faults[length]) }] as Schedule
   return {
@@ -115,7 +115,7 @@ export function endBy(fault: ScheduledFault, endAt: number): ScheduledFault {
   return { ...fault, ms: Math.min(fault.ms, endAt - fault.at) }
 }
 
-/** Draws one machine, and a length from 100 ms. */
+/** Draws a machine to hit, and a duration from 100 ms to `msMax`. */
 export function drawOne(span: KindSpan, msMax: number): Omit<ScheduledFault, 'kind'> {
   const { random, at } = span
   const machines = [random.pick(span.machines)]
@@ -126,7 +126,7 @@ export function drawPair({ machines, random }: KindSpan): string[] {
   return random.shuffle(machines).slice(0, 2)
 }
 
-/** Causes a fault that consists of settings. */
+/** Injects a fault that only changes settings, such as those of links or machines. */
 export function addLayer(fault: Layer, context: FaultContext): Repair[] {
   return [context.layers.add(fault)]
 }

@@ -1,6 +1,6 @@
-// The faults of a run as plain numbers. They come from a list such as `loss=0.1,burst=3s,partition=halves,pause`, or from a seed. Each kind
-// has its own random numbers, so that removing one does not change the others. schedule-generator.ts makes a schedule of them. `swarm`
-// (swarm testing) omits half of the kinds, because many faults at once can hide problems that a few alone would show.
+// Builds the fault settings of a run from a list such as `loss=0.1,burst=3s,partition=halves,pause`, or from a seed. Each kind has its own
+// random stream, so that removing one does not change the others. schedule-generator.ts turns the settings into a schedule. `swarm` (swarm
+// testing) omits half of the kinds, because many faults at once can hide problems that a few alone would show.
 
 import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
 import { UsageError } from '../../../src/errors.ts'

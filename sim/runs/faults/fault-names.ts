@@ -1,6 +1,6 @@
 // The names in a list of faults, and how the compiler checks them.
 
-/** Plans, schedules and digests depend on their order, so a new kind goes at the end. */
+/** All fault names. Plans, schedules and digests depend on this order, so add new kinds at the end. */
 // biome-ignore format: one line for each name would hide the order.
 export const FAULT_NAMES = [
   'loss', 'burst', 'duplicate', 'reorder', 'damage', 'deaf', 'latency', 'bandwidth', 'window', 'split', 'stall', 'reset', 'partition',
@@ -8,7 +8,7 @@ export const FAULT_NAMES = [
   'brownout', 'blackout', 'sleep', 'clock', 'full', 'readonly', 'restore', 'clone', 'corrupt', 'mtu', 'breaks', 'slowsync', 'fetch',
 ] as const
 
-/** The unknown fault names in a string literal. A name that is only known at run time passes, and so does one in quotes. */
+/** The unknown fault names in a string literal. Names that are only known at run time, or that are quoted, are not checked. */
 export type UnknownFaults<List extends string> = List extends `${infer First},${infer Rest}`
   ? UnknownFaults<First> | UnknownFaults<Rest>
   : List extends `${infer Name}=${string}`

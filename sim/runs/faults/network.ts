@@ -75,7 +75,7 @@ export const duplicate: NamedKind = {
 }
 
 export const reorder: NamedKind = {
-  // With longer delays, beacons would announce nodes that no longer exist.
+  // The delay is capped at 5 s, because older beacons would announce nodes that no longer exist.
   limits: { reorder: SHARE, reorderMs: { min: 1, max: 5 * SECOND_MS, usual: 1_000 } },
   implies: () => ({ reorder: 0.1 }),
   swarm: (random) => ({ reorderMs: random.between(10, 1_000) }),
@@ -160,7 +160,7 @@ export const deaf: Kind<'deaf'> = {
 }
 
 export const stall: Kind<'stall'> = {
-  // Peers that are silent for longer expire.
+  // A stall is capped at 30 s, because peers that are silent for longer expire.
   limits: { stallMs: { min: 1, max: 30 * SECOND_MS, usual: 20_000 }, stallGapMs: SHORT_GAP },
   implies: ({ stallMs }) => ({ stallGapMs: stallMs && 5_000 }),
   swarm: (random) => ({ stallMs: random.between(500, 20_000) }),
@@ -205,7 +205,7 @@ export const reset: Kind<'reset'> = {
   },
   cause({ machines: [from = '', to = ''], afterBytes = 0 }, { simulation }) {
     simulation.reset(from, to, { afterBytes })
-    // Otherwise, the connections could break during the calm.
+    // The repair forces a reset that is still pending, so that it cannot happen during the recovery period.
     return [afterBytes > 0 ? () => simulation.reset(from, to) : NO_REPAIR]
   },
   describe: ({ afterBytes }, { who }) =>
@@ -234,7 +234,7 @@ export const partition: Kind<'partition'> = {
         ? order.filter(() => random.chance(0.5))
         : order.slice(bridge, shape === 'isolate' ? 1 : Math.ceil(order.length / 2)),
     )
-    // Not in shuffled order, because these lists appear in reports.
+    // Keep the machines in their original order, because these lists appear in reports.
     const machines = all.filter((name) => side.has(name))
     const others = all.filter((name) => !side.has(name) && (bridge === 0 || name !== order[0]))
     const oneWay = shape === 'oneway' || random.chance(0.2)

@@ -25,15 +25,15 @@ export type ScheduledFault = {
        * In a scenario: the crash waits for disk calls of its machine, and happens after this many. See scenarios/disk-triggered-crashes.ts.
        */
       readonly diskCalls?: number
-      /** Counting starts at a disk call that the machine has not made for at least this long. Default: 0. */
+      /** `diskCalls` starts counting at a call that the machine has not made for at least this many milliseconds. Default: 0. */
       readonly restedMs?: number
       /** For information only: the disk calls that preceded the crash. */
       readonly after?: string
     }
   | {
       /**
-       * `pause`: the processes stand still. `stutter`: the same, for processes to which it happens again and again. `sleep`: the
-       * whole machines stand still, like closed laptops.
+       * `pause`: the processes are paused. `stutter`: one of many repeated pauses of the same processes. `sleep`: the whole machines are
+       * suspended, like closed laptops.
        */
       readonly kind: 'pause' | 'stutter' | 'sleep'
     }
@@ -113,9 +113,9 @@ export type Schedule = readonly ScheduledFault[]
 export type FaultOf<Kind extends ScheduledFault['kind']> = ScheduledFault & { readonly kind: Kind }
 
 /**
- * Faults from which a program can be spared. `crash` is `power` and `kill`; `pause` includes sleep; `disk` is a full, read-only,
- * restored, cloned or damaged disk; `network` is all that happens to the links of its machine alone; `fetch` is all that
- * happens to its requests.
+ * Faults from which a program can be spared. `crash` covers `power` and `kill`. `pause` includes sleep. `disk` covers a full, read-only,
+ * restored, cloned or damaged disk. `network` covers link faults specific to the program's machine. `fetch` covers all faults of its
+ * fetch() requests.
  */
 export type SparedFault =
   | 'crash'

@@ -18,7 +18,7 @@ type AnyFunction = (...args: unknown[]) => unknown
 const SERVERS = 'createServer|createSecureServer|Server'
 const ALL = /./
 
-/** The modules that only compute, or that virtual-globals.ts has made virtual. Their parts, such as `stream/web`, count too. */
+/** The modules that only compute, or that virtual-globals.ts has made virtual. Includes their subpaths, such as `stream/web`. */
 const HARMLESS: ReadonlySet<string> = new Set([
   ...['assert', 'async_hooks', 'buffer', 'constants', 'crypto', 'diagnostics_channel', 'events'],
   ...['path', 'punycode', 'querystring', 'readline', 'stream', 'string_decoder', 'timers', 'url'],
@@ -73,12 +73,12 @@ export function createBuiltin(name: string, machine: Machine, parts: BuiltinPart
   return isCalled ? copyOfFunction(name, real as AnyFunction) : withMembers(real, members)
 }
 
-/** A copy of a module that is a function, so that the members which a program adds end with its process. */
+/** Copies a module whose export is a function, so that properties which a program adds to it do not outlive the process. */
 function copyOfFunction(name: string, real: AnyFunction): object {
   function forward(this: unknown, ...args: unknown[]): unknown {
     return new.target ? Reflect.construct(real, args, new.target) : real.apply(this, args)
   }
-  // The message of assert() quotes its caller.
+  // Bind assert() instead of wrapping it, because its error message quotes the source of its direct caller.
   const copy = name.startsWith('node:assert') ? real.bind(undefined) : forward
   const descriptors: PropertyDescriptorMap = Object.getOwnPropertyDescriptors(real)
   for (const descriptor of Object.values(descriptors)) {
@@ -91,7 +91,7 @@ function membersOf(name: string, machine: Machine, parts: BuiltinParts): object 
   switch (name) {
     case 'node:os':
       return systemOf(machine, parts.process)
-    // refusingMembers() does not see `promises` and `WebSocket`, because they are getters.
+    // `promises` and `WebSocket` need explicit replacements, because they are getters, which refusingMembers() skips.
     case 'node:dns':
       return {
         ...dnsSettingsOf(machine),

@@ -3,7 +3,7 @@
 import { currentRealm, type Realm } from '../execution-context.ts'
 
 const addedBy = new WeakMap<Realm, object>()
-/** For each global object, the accessors of the variables that stand for globals in its bundle. */
+/** For each simulated global object, the accessors of the bundle's variables that shadow globals. */
 const links = new WeakMap<object, object>()
 /** The globals of Node.js that a program can replace. Reading `localStorage` and the like prints a warning, so they are left out. */
 const BUILT_IN: ReadonlySet<string> = new Set(
@@ -12,7 +12,7 @@ const BUILT_IN: ReadonlySet<string> = new Set(
   ),
 )
 
-/** The globals of Node.js that a bundle names. It needs a variable for each, so that replacing one does not reach the simulator. */
+/** The Node.js globals that a bundle mentions. Each gets a local variable, so that overwriting it does not affect the simulator. */
 export function builtInGlobalsIn(code: string): string[] {
   const names = [...new Set(code.match(/[\w$]+/g))].filter((name) => BUILT_IN.has(name))
   // Node.js loads some globals at their first use, which must not happen in a simulated process.
@@ -47,7 +47,7 @@ export function createGlobalObject(realm: Realm, own: object): object {
   return global
 }
 
-/** The names that programs have added. */
+/** The names of the globals that programs have added. */
 const shared = new Set<string | symbol>()
 
 /** Makes a bare `name` resolve to `globalThis.name` of the process whose code is running. */

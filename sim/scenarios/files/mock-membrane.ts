@@ -1,5 +1,5 @@
-// A proxy membrane between a process and the mocks (replacements) from its scenario. The mocks outlive the process, so a process that
-// has ended must not reach them from its `catch` blocks, and they must not reach the callbacks that it has left there.
+// A proxy membrane between a process and the mocks (replacements) from its scenario. Mocks outlive the process, so the membrane cuts both
+// directions when it ends: its `catch` blocks cannot call the mocks, and the mocks cannot call its callbacks.
 
 import { types } from 'node:util'
 import { currentRealm } from '../execution-context.ts'
@@ -15,7 +15,7 @@ export class Membrane {
   readonly #outer = new WeakMap<object, unknown>()
   /** The proxy that the scenario gets for each callback of the process, or for each object with callbacks. */
   readonly #guarded = new WeakMap<object, object>()
-  /** Instances of the program's subclasses of replacements. Their inherited members need the real object. */
+  /** Instances of program classes that extend a mock. Their inherited members need the real object. */
   readonly #derived = new WeakSet<object>()
 
   constructor(machine: Machine) {
@@ -124,7 +124,7 @@ function thawed(object: object): object {
   return isPlain(object) ? { ...object } : object
 }
 
-/** The built-in methods of arrays and objects run on the proxy, so that the items which they hand out are wrapped. */
+/** Whether a property is returned unwrapped. Built-in array and object methods are, so they run on the proxy and yield wrapped items. */
 function staysAsItIs(target: object, key: string | symbol, value: unknown): boolean {
   if (key === 'prototype' || key === 'constructor') return true
   if (value === Reflect.get(Array.prototype, key)) return true

@@ -15,7 +15,7 @@ export interface Machine {
   refuse(what: string, advice: string): never
   /** Unwinds the stack of a process that has ended. @throws Error if it has ended. */
   checkAlive(): void
-  /** Ends the process, and unwinds its code. @param readCode is called again after the listeners of `exit`. */
+  /** Ends the process, and unwinds its stack. @param readCode returns the exit code. It is read again after the `exit` listeners. */
   exit(readCode: () => number): never
   /** The program has set `process.exitCode`. */
   planExit(code: number): void
@@ -25,7 +25,7 @@ export interface Machine {
   run(act: () => void): void
   /** @param isOutput false for standard error. */
   print(text: string, isOutput: boolean): void
-  /** @param complete gets the options as the scenario has changed them, and returns the final ones. */
+  /** Creates a node. @param complete receives the options with the scenario's overrides, and returns the final options. */
   createLyre(options: LyreOptions, complete?: (options: LyreOptions) => LyreOptions): Lyre
   /** The key that the scenario gives to this machine, or the path of its file. */
   networkKey(): NetworkKey | string
@@ -37,7 +37,7 @@ export const REPLACE = 'Replace the module that does this with the option `modul
 const HTTP_CLIENT = /^(request|get)\(\) of node:https?$/
 const USE_FETCH = `${REPLACE}. Or let it use fetch(), as axios does with adapter: 'fetch', and give program() the option \`fetch\``
 
-/** Puts the name of the package that the program has imported or called into the advice, if a package is on the stack. */
+/** Rewrites the advice of an error to name the package that the program has imported or called, if one is on the stack. */
 export function namingPackage(advice: string): string {
   const name = calledPackage()
   return name === undefined

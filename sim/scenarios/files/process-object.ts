@@ -1,4 +1,4 @@
-// The object `process` of a program file. Nothing of it differs between two runs, and nothing reaches the real process.
+// The `process` object of a program file. It is deterministic, and isolated from the real process.
 
 import { EventEmitter } from 'node:events'
 import { constants } from 'node:os'
@@ -42,7 +42,7 @@ export interface Launch {
   readonly env: Readonly<Record<string, string>>
 }
 
-/** @param more further members, which need other modules of the process. */
+/** Creates the `process` object. @param more additional members, which depend on other modules of the simulated process. */
 export function createProcess(machine: Machine, launch: Launch, more: object): NodeJS.Process {
   const { pid } = machine.realm
   const { version, versions, release, features, config, nextTick, hrtime, uptime } = process
@@ -133,7 +133,7 @@ function figuresOf(machine: Machine): object {
   }
 }
 
-/** `process.env`, which converts values to strings. structuredClone() rejects proxies, so a proxy as the prototype traps new names. */
+/** Creates `process.env`, which converts values to strings. Only its prototype is a proxy, because structuredClone() rejects proxies. */
 function variablesOf(machine: Machine, { env }: Launch): object {
   const set = (_: object, name: string | symbol, first: unknown, all: object) => {
     const convert = (value: unknown) => {
@@ -164,7 +164,7 @@ function outputOf(machine: Machine, fd: 1 | 2): Writable {
   return Object.assign(new Writable({ write }), { fd, _isStdio: true })
 }
 
-/** Packages look at `isTTY` when they are imported. */
+/** A stub for `process.stdin` that fails the run only when it is read, because packages check `isTTY` when they are imported. */
 function inputOf(machine: Machine): object {
   const refuse = () => refuseInput(machine)
   const readers = ['on', 'once', 'addListener', 'read', 'resume', 'pipe', Symbol.asyncIterator]

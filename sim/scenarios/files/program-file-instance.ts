@@ -152,7 +152,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     current?.end()
   }
 
-  /** Restarts later, as a service manager does. If a node cannot start at time 0, before any fault, its options must be wrong. */
+  /** Schedules a restart, as a service manager does. A start error at time 0 precedes all faults, so it is reported as wrong options. */
   #restart(startError: unknown): void {
     const { simulation, handlers } = this.#shared
     simulation.schedule(RESTART_MS, this.crash('kill'))

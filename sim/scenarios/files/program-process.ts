@@ -26,7 +26,7 @@ import { unwindingError } from './stack-unwinding.ts'
 import type { StartCheck } from './start-check.ts'
 import type { FileContext, ProgramFileOptions, RunningFile } from './types.ts'
 
-/** How long the top level of a file may take before its copy counts as running. */
+/** A copy counts as running after this time, even if the top level of its file has not finished. */
 const LOAD_MS = 1_000
 /** A timer that fires more than this late was delayed by a pause. */
 const LATE_MS = 1
@@ -46,7 +46,7 @@ export interface ProcessSettings {
   readonly bundle: Bundle
   readonly projectFiles: ProjectFiles
   readonly progress: StartCheck
-  /** The lines of standard output, which it adds to. */
+  /** The list to which the process appends its lines of standard output. */
   readonly output: string[]
   /** A placeholder node that never starts. Faults reach the process through it, even before the program has created a node. */
   readonly anchor: Lyre
@@ -105,7 +105,7 @@ export class ProgramProcess implements Machine {
     return this.#record.state === 'asleep'
   }
 
-  /** The error of a process that has set an exit code and runs no node. A simulated process does not exit when idle, so it would pass. */
+  /** The error to report if the process has set an exit code and runs no node. Needed because simulated processes do not exit when idle. */
   get pendingExitError(): Error | undefined {
     return this.nodes.some((node) => node.state === 'started') ? undefined : this.#plannedExit
   }
@@ -180,7 +180,7 @@ export class ProgramProcess implements Machine {
     const error = code === 0 ? undefined : exitError(code)
     this.#plannedExit = error
     if (code === 0) return
-    // A program that gives up because its node did not start is started again.
+    // Restart the program if it runs no node, and either its node failed to start or the exit code is in `restartOn`.
     const check = (): void => {
       const isAllowed = this.#restartsOn(code) && this.#plannedExit === error
       if (this.pendingExitError !== undefined && (isAllowed || this.#startError !== undefined)) {
@@ -339,7 +339,7 @@ export class ProgramProcess implements Machine {
     }
   }
 
-  /** Waits for the top level. A pause or a slow disk gives it more time, or checks would see a program that has not read its files. */
+  /** Waits LOAD_MS for the top level. Waits again after a pause or during disk I/O, so that checks do not see a half-loaded program. */
   #awaitLoad(): void {
     const { clock } = this.realm
     const lateAt = clock.now() + LOAD_MS + LATE_MS
@@ -351,7 +351,7 @@ export class ProgramProcess implements Machine {
     })
   }
 
-  /** A file that does nothing, for example because it only exports a function, would pass each check. */
+  /** Fails the run if the file does nothing, for example because it only exports a function. Such a file would pass every check. */
   #checkBusy(): void {
     if (this.#isBusy || this.#settings.restarts > 0) return
     const advice = 'Give program() the file that you run with `node`, and its `args` and `env`'

@@ -10,9 +10,9 @@ const ROOT_MARKER_FILES = ['.git', 'pnpm-workspace.yaml', 'lerna.json', 'rush.js
 /** The folder with the nearest package.json above a file, or else the folder of the file. */
 export class Project {
   readonly folder: string
-  /** The folders outside of the project whose `node_modules` it uses. */
+  /** The folders outside of the project from whose `node_modules` the project loads packages. */
   readonly #owners = new Set<string>()
-  /** The folders above the project, nearest first. `..` ends at `/`, so the program sees their files there too. */
+  /** The project's ancestor folders, nearest first. Their files also appear under the simulated `/`, because `..` stops there. */
   readonly #above: readonly string[]
   /** How many folders of `#above` belong to the project's workspace or repository, or contain some of its code. */
   #reach: number
@@ -49,14 +49,14 @@ export class Project {
     return [this.folder, ...others].map((one) => join(one, path)).find((real) => existsSync(real))
   }
 
-  /** The same for a path as the program has written it, which may leave the project with `..`. */
+  /** Like realPathOf(), but for an unresolved path, which may leave the project with `..`. */
   find(given: string): string | undefined {
     const real = join(this.folder, given)
     const leaves = posix.normalize(given).startsWith('../')
     return leaves && existsSync(real) ? real : this.realPathOf(posix.resolve('/', given))
   }
 
-  /** @param fromProject a relative path that begins with `..`. */
+  /** Assigns a simulated path to a file outside of the project. @param fromProject a relative path that begins with `..`. */
   #placeOutside(fromProject: string): string {
     const [climb = ''] = /^(\.\.\/)+/.exec(fromProject) ?? []
     const path = `/${fromProject.slice(climb.length)}`
@@ -70,7 +70,7 @@ function topOf(path: string): string {
   return path.split('/')[1] ?? ''
 }
 
-/** Leaves out the root of the file system, so that the real `/etc` and `/var` do not appear on a simulated machine. */
+/** The ancestors of a folder, except the root, so that the real `/etc` and `/var` do not appear on a simulated machine. */
 function foldersAbove(folder: string): string[] {
   const parent = dirname(folder)
   return dirname(parent) === parent ? [] : [parent, ...foldersAbove(parent)]

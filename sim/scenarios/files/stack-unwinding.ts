@@ -6,7 +6,7 @@ import { currentRealm, type Realm } from '../execution-context.ts'
 
 /** esbuild prints the head of each catch block on a line of its own. */
 const CATCH = /^\s*\} catch\b.*\{$/
-/** More errors than this mean a retry loop. The `finally` blocks of a program that does not loop cause fewer. */
+/** A dead process that has been thrown more errors than this is in a retry loop. Ordinary `finally` blocks cause fewer. */
 const THROWS_MAX = 100
 
 const throwCounts = new WeakMap<Realm, number>()
@@ -28,7 +28,7 @@ export function guardCatchBlocks(code: string, map: SourceMap, statement: string
   return code.split('\n').map(guard).join('\n')
 }
 
-/** The error that unwinds a process. After many of them, catch() of its promises never calls back. */
+/** Creates the error that unwinds a dead process. After THROWS_MAX errors, its promise catch() handlers are disabled to end the loop. */
 export function unwindingError(realm: Realm): Error {
   const count = (throwCounts.get(realm) ?? 0) + 1
   throwCounts.set(realm, count)

@@ -1,4 +1,4 @@
-// Tracks whether a copy of a program file ever starts properly. One that does not would pass each check without testing anything.
+// Tracks whether a copy of a program file ever starts properly. A copy that never starts would pass every check vacuously.
 
 import { describeError } from '../stack-traces.ts'
 
@@ -7,7 +7,7 @@ export class StartCheck {
   #isDue: boolean
   /** Why a node did not start, if none has started since. */
   #startError: unknown
-  /** The error with which a node failed to start, if that ended the last process. Another of its nodes may have started. */
+  /** The node start error that ended the last process, if any. Another node of that process may have started. */
   #fatal: unknown
 
   constructor(needsNode: boolean) {

@@ -4,35 +4,35 @@ import type { Lyre } from '../../../src/node/lyre.ts'
 import type { SimulatedDisk } from '../../world/disk/simulated-disk.ts'
 import type { ProgramContext, ProgramCopy, ProgramOptions, Programs } from '../program-types.ts'
 
-/** What the functions among the options of a program file get. */
+/** The argument passed to those options of a program file that are functions. */
 export type FileContext = Omit<ProgramContext, 'lyre' | 'disk'>
 
 /** A value, or a function that returns it for each copy. */
 export type OfCopy<Value> = Value | ((copy: FileContext) => Value)
 
-/** The options of a program that is a file. `node` replaces the options that it gives to startLyre() or createLyre(). */
+/** The options of a program file. `node` overrides the options that the program passes to startLyre() or createLyre(). */
 export interface ProgramFileOptions extends Omit<ProgramOptions, 'node'> {
-  /** The options of its nodes. `false` says that it has no node and no socket; otherwise each copy has to start one. */
+  /** The options of the program's nodes. Each copy has to start a node or use a socket, unless this is `false`. */
   readonly node?: ProgramOptions['node'] | false
   /** The arguments after the name of the file. A function is called at each start. */
   readonly args?: OfCopy<readonly string[]> | undefined
   /** The variables of its environment, beside `HOME`. A function is called at each start. */
   readonly env?: OfCopy<Readonly<Record<string, string | undefined>>> | undefined
   /**
-   * The files on its disk before the first start, by paths relative to the project. A URL stands for the content of a real file, and
-   * null says that the file is absent. A path that ends with `/` is a folder.
+   * The files on the disk before the first start, by paths relative to the project. Use a URL for the content of a real file, and null to
+   * declare that the file is absent. A path that ends with `/` is a folder.
    */
   readonly files?:
     | OfCopy<Readonly<Record<string, string | Uint8Array | { readonly href: string } | null>>>
     | undefined
   /**
-   * The exports that replace a package, a module of Node.js, or a file, whose path is relative to the file of the program. A function is
-   * called when a process first imports the module, and returns the exports.
+   * Mocks: the exports that replace a package, a Node.js module, or a file (by its path relative to the program file). If the value is a
+   * function, it is called when a process first imports the module, and returns the exports.
    */
   readonly modules?:
     | Readonly<Record<string, Readonly<Record<string, unknown>> | ((copy: FileContext) => unknown)>>
     | undefined
-  /** The exit codes with which it asks its service manager for a restart. Each other code except 0 fails the run. */
+  /** The exit codes with which the program asks its service manager for a restart. Any other non-zero code fails the run. */
   readonly restartOn?: readonly number[] | undefined
 }
 

@@ -83,7 +83,7 @@ function localOf(zone: TimeZone, date: Date): Date {
   return new Date(zone.toLocal(Date.prototype.getTime.call(date)))
 }
 
-/** Locales and options, with a default for `timeZone`. */
+/** Adds the virtual zone as the default `timeZone` to the arguments `(locales, options)` of an Intl call. */
 function withZone(args: unknown[]): unknown[] {
   const [locales, options = {}] = args as [unknown, Intl.DateTimeFormatOptions?]
   const zone = options?.timeZone === undefined ? virtualZone() : undefined

@@ -23,17 +23,17 @@ export type ScenarioTime =
 export interface RunTime {
   /** In ISO 8601, as UTC. */
   readonly start: string
-  /** Missing if the machines have the simulator's own zone, and that has no name. */
+  /** The time zone's name. Missing if the machines use the simulator's own zone and it has no IANA name. */
   readonly zone?: string
 }
 
-/** A random start falls within this many days after the default start. They include a leap year. */
+/** A random start falls within this many days after the default start. The range includes a leap year. */
 const DAY_COUNT = 3 * 365
-/** This many consecutive seeds cover each slot of drawMoment(). Pure chance would miss a given hour in 1 of 8 sweeps of 50 seeds. */
+/** Seeds cycle through this many time slots in drawMoment(). Purely random times would miss a given hour in 1 of 8 sweeps of 50 seeds. */
 const CYCLE = 32
 /** Coprime to CYCLE, so that each slot is reached, and even a few seeds are spread over the day. */
 const STRIDE = 13
-/** A program needs about this long to start, or to notice the moment. */
+/** The margin around the moment of interest (such as a full hour). A program needs about this long to start, or to notice the moment. */
 const MARGIN_MS = 1_500
 
 /**
@@ -63,8 +63,8 @@ export function planTime(option: ScenarioTime | undefined, seed: number, busyMs:
 }
 
 /**
- * Removes the faults that would make a scheduler miss the moment of a random start, which comes only once in a cycle of seeds.
- * Every other cycle keeps them, because programs also have to survive a missed job.
+ * Removes the faults that would make a scheduler miss the moment of interest (such as a full hour), because each moment occurs only once
+ * per cycle of seeds. Every second cycle keeps these faults, because programs also have to survive a missed job.
  */
 export function spareMoment(
   schedule: Schedule,
@@ -81,7 +81,7 @@ export function spareMoment(
     if (kind === 'clock' || kind === 'sleep') return false
     return at + ms < momentAt - MARGIN_MS || (kind !== 'crash' && kind !== 'pause')
   }
-  // A crash that waits for a disk call may fire at any later time.
+  // Arm disk-triggered crashes only after the moment, because an armed crash may fire at any time.
   const postponed = (fault: ScheduledFault): ScheduledFault =>
     isDiskTriggered(fault) ? { ...fault, at: Math.max(fault.at, momentAt + MARGIN_MS) } : fault
   return schedule
@@ -112,7 +112,7 @@ function leadOf(seed: number, busyMs: number): number {
   return Math.round((busyMs * new Random(seed).fork('lead').between(15, 60)) / 100)
 }
 
-/** A full hour, the end of a month or year, a change of daylight saving time, or some other time. */
+/** Draws the moment of interest: a full hour, the end of a month or year, a daylight saving change, or some other time. */
 function drawMoment(seed: number, zone: TimeZone, random: Random): number {
   const slot = ((seed % CYCLE) * STRIDE) % CYCLE
   const dayMs = EPOCH_MS + random.between(1, DAY_COUNT) * DAY_MS

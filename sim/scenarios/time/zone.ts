@@ -47,7 +47,7 @@ export class TimeZone {
     return ms + this.offsetMs(ms)
   }
 
-  /** As in JavaScript, a time that is repeated or skipped has the offset from before the change. */
+  /** Converts a local time to an instant. As in JavaScript, a repeated or skipped local time uses the offset from before the change. */
   fromLocal(localMs: number): number {
     const early = localMs - this.offsetMs(localMs - DAY_MS)
     const late = localMs - this.offsetMs(localMs + DAY_MS)

@@ -8,7 +8,7 @@ import { DiskError, PATHS } from './paths.ts'
 import { SimulatedCalls } from './system-calls.ts'
 import { Volume } from './volume.ts'
 
-/** How long calls take. Syncs are as slow as on an SD card. */
+/** The range of durations of a disk call, and of a sync. Syncs are as slow as on an SD card. */
 const CALL_US = [50, 500] as const
 const SYNC_US = [2_000, 20_000] as const
 
@@ -39,7 +39,7 @@ export function createFileSystem(process: Process): SimulatedFileSystem {
   const draw = () => bytesToUuid(random.bytes(16)).slice(0, 12)
   const call = (name: keyof FileCalls, ...args: unknown[]): never => {
     try {
-      // Synchronous code runs to its end even if the test has crashed its process meanwhile.
+      // Fail the calls of a crashed process, because its synchronous code keeps running after the crash.
       if (process.state === 'crashed') throw new DiskError('EIO')
       return Reflect.apply(calls[name], calls, args) as never
     } catch (error) {
@@ -108,7 +108,7 @@ export function createFileSystem(process: Process): SimulatedFileSystem {
   }
 }
 
-/** Adds the call and its paths, as Node.js does. */
+/** Adds the system call and its paths to an error, as Node.js does. */
 function explain(error: DiskError, syscall: string, args: readonly unknown[]): Error {
   const paths = pathsIn(args)
   error.message += `, ${syscall} ${paths.map((path) => `'${path}'`).join(' -> ')}`.trimEnd()

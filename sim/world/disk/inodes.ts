@@ -23,7 +23,7 @@ abstract class Inode {
   ctimeMs: number
   /** Its number of hard links. */
   nlink = 0
-  /** Its latest folder and name, which watchers receive when it changes. */
+  /** The inode's latest folder and name. Watchers receive it when the inode changes. */
   place: Place | undefined
 
   constructor({ ino, mode, mtimeMs }: Pick<Inode, 'ino' | 'mode' | 'mtimeMs'>) {
@@ -55,7 +55,7 @@ export class LinkEntry extends Inode {
   target = ''
 }
 
-/** One change of a file, and what the file was before it. */
+/** An undo record: one change of a file, with the file's state before the change. */
 interface Change extends Pick<Inode, 'mode' | 'mtimeMs' | 'ctimeMs'> {
   readonly atUs: number
   readonly size: number
@@ -68,11 +68,11 @@ interface Change extends Pick<Inode, 'mode' | 'mtimeMs' | 'ctimeMs'> {
 
 export class FileEntry extends Inode {
   size = 0
-  /** All bytes beyond `size` are 0. */
+  /** The buffer for the content. All bytes beyond `size` are 0. */
   #bytes: Uint8Array = NOTHING
   #unsynced: Change[] = []
 
-  /** A view, which the next change makes invalid. */
+  /** The file's content, as a view that the next change invalidates. */
   get content(): Uint8Array {
     return this.#bytes.subarray(0, this.size)
   }
@@ -99,7 +99,7 @@ export class FileEntry extends Inode {
     this.#resize(size)
   }
 
-  /** Call this before the mode or the mtime changes. */
+  /** Saves the metadata, so that a power cut can undo its change. Call this before changing the mode or the mtime. */
   touch(atUs: number): void {
     this.#remember(atUs, 0, 0, NOTHING)
   }
@@ -109,7 +109,7 @@ export class FileEntry extends Inode {
     this.#unsynced = this.#unsynced.filter(({ atUs }) => atUs > untilUs)
   }
 
-  /** Keeps the first unsynced changes, perhaps all or none, and undoes the rest. The last one that is kept may be torn. */
+  /** Simulates a power cut: keeps a random prefix of the unsynced changes, and undoes the rest. The last kept change may be torn. */
   cutPower(random: Random): void {
     const changes = this.#unsynced
     this.#unsynced = []
@@ -132,11 +132,11 @@ export class FileEntry extends Inode {
     else this.#resize(end)
   }
 
-  /** Disks write sectors in any order, so an overwritten one may be old although later writes are there. */
+  /** Reverts random overwritten sectors. Disks write sectors in any order, so an earlier write can be lost while later ones survive. */
   #loseSectors(changes: readonly Change[], random: Random): void {
     const lost = new Map<number, boolean>()
     for (const { offset, count, old } of [...changes].reverse()) {
-      // Older bytes never come back across a truncation.
+      // Stop at a truncation, because bytes from before it never come back.
       if (count === 0 && old.length > 0) return
       for (let at = offset; at < offset + old.length; ) {
         const sector = Math.floor(at / SECTOR_BYTES)

@@ -18,7 +18,7 @@ interface Change {
 export class Journal {
   #changes: Change[] = []
 
-  /** Changes names atomically. @param also an extra folder, with whose changes this one also stays in order. */
+  /** Changes directory entries atomically. @param also an extra folder whose changes must stay ordered with this change. */
   change(namings: readonly Naming[], atUs: number, also?: FolderEntry): void {
     const undo = namings.map(
       ([place, entry]): Naming => [place, place.folder.set(place.name, entry)],
@@ -57,7 +57,7 @@ export class Journal {
   }
 }
 
-/** If a change concerns one of these folders, adds its other folders to them. @returns whether it does. */
+/** If a change touches any folder in `among`, adds all folders of the change to `among`. @returns whether it touched one. */
 function spread({ folders }: Change, among: Set<FolderEntry>): boolean {
   if (!folders.some((folder) => among.has(folder))) return false
   for (const folder of folders) among.add(folder)

@@ -95,7 +95,7 @@ function namesOf(path: string): string[] {
   return path.split('/').filter((name) => name !== '')
 }
 
-/** A lone surrogate stands for one byte. */
+/** Whether a name exceeds NAME_BYTES_MAX in UTF-8. A lone surrogate counts as one byte. */
 function isTooLong(name: string): boolean {
   if (name.length <= NAME_BYTES_MAX / 3) return false
   return new TextEncoder().encode(name.replace(/[\udc80-\udcff]/gu, '?')).length > NAME_BYTES_MAX

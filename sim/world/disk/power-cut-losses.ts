@@ -73,7 +73,7 @@ function countBytes(count: number): string {
   return `${count} byte${count === 1 ? '' : 's'}`
 }
 
-/** The files and symbolic links below a folder, breadth first, because Lyre keeps its own files in deeper folders. */
+/** The files and symbolic links below a folder. Breadth first, so that the program's files come before Lyre's, which lie deeper. */
 function* pathsIn(root: FolderEntry): Iterable<[string, Entry]> {
   const folders: [string, FolderEntry][] = [['', root]]
   for (const [path, folder] of folders) {

@@ -80,7 +80,7 @@ export class SimulatedCalls implements FileCalls {
     this.#volume.truncate(entry as FileEntry, bytes)
   }
 
-  /** @param beganAtUs changes that came while the call was running are not synced. */
+  /** Syncs a file or folder. @param beganAtUs when the call began. Later changes stay unsynced. */
   fsync(file: number, beganAtUs = Number.POSITIVE_INFINITY): void {
     this.#volume.sync(this.#descriptor(file).entry, beganAtUs)
   }

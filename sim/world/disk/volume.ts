@@ -8,10 +8,10 @@ import { Journal, type Naming } from './journal.ts'
 import { DiskError } from './paths.ts'
 import { type FileLoss, watchLosses } from './power-cut-losses.ts'
 
-/** The OS writes changes back to the disk even without fsync. Linux does so within 35 seconds. */
+/** Changes become durable after this time even without fsync. Linux writes them back within 35 seconds. */
 const WRITE_BACK_US = 60_000_000
 const BLOCK_BYTES = 4_096
-/** Limited because simulated files are kept in memory. */
+/** The maximum file size. It is limited because simulated files are kept in memory. */
 const FILE_BYTES_MAX = 2 ** 30
 
 /** The faults of a disk, which simulated-disk.ts describes. */
@@ -81,12 +81,12 @@ export class Volume {
     return Math.max(0, Math.round(free))
   }
 
-  /** @returns how many bytes the disk took. */
+  /** Writes as many bytes as fit on the disk. @returns how many were written. */
   write(file: FileEntry, offset: number, bytes: Uint8Array): number {
     this.checkWritable()
     if (offset + bytes.length > FILE_BYTES_MAX) throw new DiskError('EFBIG')
     let endMax = file.size + this.freeBytes
-    // A write that needs another block still fills the one that the file has.
+    // On a full disk, a write that needs another block is cut off at the end of the file's last block.
     const blockEnd = Math.ceil(file.size / BLOCK_BYTES) * BLOCK_BYTES
     if (this.condition.isFull && offset + bytes.length > blockEnd) endMax = blockEnd
     const count = Math.min(bytes.length, endMax - offset)

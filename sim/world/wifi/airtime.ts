@@ -8,7 +8,7 @@ const PURPOSES = ['accessPoint', 'beacons', 'datagrams', 'heartbeats', 'messages
  */
 export type AirtimePurpose = 'accessPoint' | 'beacons' | 'datagrams' | 'heartbeats' | 'messages'
 
-/** A share of the time, from 0 to 1. It includes the gaps between frames, so 1 is a full medium. */
+/** A share of the time, from 0 to 1. It includes the gaps between frames, so 1 means a saturated channel. */
 export interface AirtimeShare {
   /** The share of the whole measurement. */
   readonly mean: number
@@ -27,8 +27,8 @@ export interface Airtime extends AirtimeShare {
   /** Packets that found their queue full. */
   readonly droppedPackets: number
   /**
-   * By the name of the node that sent the data, or of its machine for createHost(). It includes the forwarding by the access point, and the
-   * TCP ACKs.
+   * The airtime by the name of the sending node, or of the machine for createHost(). It includes forwarding by the access point, and TCP
+   * ACKs.
    */
   readonly byNode: Readonly<Record<string, AirtimeShare>>
   /** The same airtime by its purpose. */
@@ -60,7 +60,7 @@ class Sum {
   }
 }
 
-/** One measurement. A frame counts at the time at which it begins. */
+/** Measures airtime over one period. Each frame is attributed to the time at which it begins. */
 export class AirtimeMeter {
   busyUs = 0
   droppedPackets = 0

@@ -22,7 +22,7 @@ export function contentionOf(senders: number): Contention {
   return known[senders]
 }
 
-/** Finds by bisection the probability that a sender begins in a slot. It is a fixed point: attempts cause collisions, which lower it. */
+/** Solves by bisection for the probability that a sender transmits in a slot. It is a fixed point: collisions lower the attempt rate. */
 function solve(senders: number): Contention {
   let [low, high] = [0, 1]
   for (let step = 0; step < BISECTIONS; step++) {

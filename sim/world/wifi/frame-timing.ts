@@ -8,10 +8,10 @@ export const SIFS_US = 10
 export const SLOT_US = 9
 /** The time between two beacons of an access point. */
 export const BEACON_GAP_US = 102_400
-/** Limits of a frame with several packets. */
+/** Limits of an aggregated frame, which carries several packets. */
 export const AGGREGATE_US_MAX = 4_000
 export const AGGREGATE_PACKETS_MAX = 64
-/** What each packet of such a frame adds: its header, a delimiter and padding. */
+/** The overhead per packet in an aggregated frame: a header, a delimiter and padding. */
 export const AGGREGATED_HEADER_BYTES = 44
 
 /** The properties of a standard. */
@@ -72,7 +72,7 @@ export function frameUs(bytes: number, rateMbps: number, preambleUs = OFDM_PREAM
   return preambleUs + SYMBOL_US * Math.ceil((SERVICE_BITS + 8 * bytes) / (SYMBOL_US * rateMbps))
 }
 
-/** The length of the acknowledgement of a frame. It uses the highest rate that all stations know, up to that of the frame. */
+/** The duration of a frame's ACK. It is sent at the highest rate that all stations support, up to the frame's own rate. */
 export function ackUs(packetCount: number, rateMbps: number): number {
   const common = rateMbps >= 24 ? 24 : rateMbps >= 12 ? 12 : 6
   const bytes = packetCount > 1 ? BLOCK_ACK_BYTES : ACK_BYTES

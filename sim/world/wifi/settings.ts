@@ -19,7 +19,7 @@ export interface WifiSettings {
   readonly aggregateBytesMax: number
 }
 
-/** A WiFi: its standard, or some of its settings. */
+/** The option `wifi`: the letter of a standard, or some settings. */
 export type WifiOption = WifiSettings['standard'] | Partial<WifiSettings>
 
 const DEFAULTS: WifiSettings = {

@@ -28,7 +28,7 @@ const ACCESS_POINT = { node: undefined, purpose: 'accessPoint' } as const
 /** An IP packet. */
 export interface Packet {
   readonly bytes: number
-  /** `all`: a broadcast. Undefined: it ends at the access point. */
+  /** The receiver. `all` for a broadcast, and undefined if the packet goes no further than the access point. */
   readonly to: Station | 'all' | undefined
   /** The name of the node to which its airtime is attributed. */
   readonly node: string
@@ -196,7 +196,7 @@ export class Air implements ClockEntry {
     let bytes = first.bytes + AGGREGATED_HEADER_BYTES
     for (let index = 0; aggregates && !isDsss(rateMbps) && index < queue.length; index++) {
       const packet = queue[index] as Packet
-      // A station sends everything to the access point.
+      // The access point aggregates only packets for one receiver. A station can aggregate all, because it sends them to the access point.
       if (radio === undefined && packet.to !== first.to) continue
       const more = bytes + packet.bytes + AGGREGATED_HEADER_BYTES
       if (packets.length === AGGREGATE_PACKETS_MAX || more > this.settings.aggregateBytesMax) break
@@ -237,7 +237,7 @@ export class Air implements ClockEntry {
     }
   }
 
-  /** The time between two moments in which packets can be sent to a receiver. 0 if it is always awake. */
+  /** The interval at which a power-saving receiver wakes up to receive packets. 0 if it is always awake. */
   #sleepUs(to: Station | 'all'): number {
     if (to !== 'all') return to.radio.powerSaveUs
     return this.#hasSleeper() ? Math.round(this.settings.dtimMs * 1_000) : 0

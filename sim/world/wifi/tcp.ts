@@ -12,7 +12,7 @@ import { airtimeNameOf, isHeartbeat } from './traffic-classifier.ts'
 export const SEGMENT_BYTES = 1_448
 /** The headers of IPv4 and of TCP with timestamps. */
 const HEADER_BYTES = 52
-/** The congestion window in packets: at first, as on Linux, and at most, for buffers of 64 KiB. */
+/** The initial congestion window in packets, as on Linux, and the maximum, for buffers of 64 KiB. */
 const WINDOW_FIRST = 10
 const WINDOW_MAX = 45
 /** Delayed ACK: the receiver acknowledges every second packet at once, and a single one after this time. */
@@ -33,19 +33,19 @@ export interface FlowOwner {
 interface Segment {
   readonly bytes: number
   readonly purpose: Packet['purpose']
-  /** The chunks that end in it. */
+  /** The chunks whose last byte is in this segment. */
   readonly chunks: readonly Chunk[]
   hasArrived: boolean
 }
 
-/** The sender and the receiver of one direction. Each packet gets a new number, also if it repeats a segment. */
+/** One direction of a connection, with both its sender and receiver state. Each packet gets a new number, even a retransmission. */
 export class Flow {
   /** The opposite direction. Our ACKs are piggybacked on its packets. */
   #back: Flow | undefined
   readonly #owner: FlowOwner
   readonly #from: Station
   readonly #to: Station | undefined
-  /** The first chunk that is not completely in segments. The later ones are linked to it. */
+  /** Head of the linked list of chunks that still have bytes to put into segments. */
   #unsent: Chunk | undefined
   #takenBytes = 0
   #isFlushDue = false
@@ -57,13 +57,13 @@ export class Flow {
   #threshold = WINDOW_MAX
   #sentNumber = 0
   #ackedNumber = 0
-  /** The last packet that was dropped, or whose acknowledgement was. */
+  /** The highest packet number for which the packet or its ACK was dropped. */
   #missedNumber = 0
-  /** The last packet that was sent before the window shrank. Losses up to it do not shrink it again. */
+  /** The number of the last packet sent before the window shrank. Losing that packet or an earlier one does not shrink it again. */
   #recoveryNumber = 0
   #timeoutUs = DIAL_RETRY_TIMES.firstUs
   readonly #timeout = new ResettableTimer(() => this.#handleTimeout())
-  /** The last packet that has arrived, when it was sent, and the last one for which an acknowledgement has left. */
+  /** The number and send time of the last packet received, and the last packet number for which an ACK was sent. */
   #arrivedNumber = 0
   #arrivedSentUs = 0
   #answeredNumber = 0
@@ -88,7 +88,7 @@ export class Flow {
     back.#back = this
   }
 
-  /** Sends a chunk that is linked to the one before. Data of the same instant shares packets. */
+  /** Queues a chunk, which the caller has linked to the previous one. Chunks sent at the same instant share packets. */
   send(chunk: Chunk): void {
     this.#unsent ??= chunk
     if (this.#isFlushDue) return
@@ -174,7 +174,7 @@ export class Flow {
   #acknowledge(): void {
     const ack = this.#takeAck()
     if (ack === undefined) return
-    // tcp-connections.ts holds the data back in this case, so the window only has to open again.
+    // Skip the channel and just reopen the window, because tcp-connections.ts holds the data back while the receiver is unreachable.
     if (this.#to === undefined || this.#owner.isBlocked()) {
       ack.arrive()
       return

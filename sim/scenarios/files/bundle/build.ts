@@ -88,7 +88,7 @@ async function buildOnce(
     conditions: [],
     // An import() of a computed name becomes a require(), which the simulated process handles.
     supported: { 'dynamic-import': false },
-    // Node.js runs all code, whatever `sideEffects` or a comment says. `treeShaking: false` would change the order of imports.
+    // Keep code marked as free of side effects, because Node.js runs it. `treeShaking: false` would also do so, but reorders imports.
     ignoreAnnotations: true,
     keepNames: true,
     sourcemap: 'external',

@@ -1,4 +1,4 @@
-// Turns a program and its packages into one function, with esbuild. Each call of it has fresh modules (docs/adr/0029).
+// Bundles a program and its packages into one function with esbuild. Each call of that function gets fresh modules (docs/adr/0029).
 
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
@@ -45,7 +45,7 @@ export interface Loader {
   refuseImport(): never
   /** Called at the beginning of each catch block. @throws Error if the process has ended. */
   checkAlive(): void
-  /** Called first. @param read returns the namespace of the program's file, or undefined while its imports load. */
+  /** Called before the program runs. @param read returns the exports of the program's file, or undefined while its imports load. */
   expose(read: () => Readonly<Record<string, unknown>> | undefined): void
 }
 
@@ -63,7 +63,7 @@ export interface Bundle {
   start(loader: Loader, globals: OwnGlobals): Promise<void>
 }
 
-/** The compiled bundle. It returns accessors for its variables that stand for globals, and the top level of the program. */
+/** The compiled bundle. It returns accessors for the variables that shadow globals, and the program's top level as a function. */
 type Compiled = (
   lateScope: object,
 ) => (
@@ -73,9 +73,9 @@ type Compiled = (
   createModule: (path: string) => object,
 ) => [globals: object, run: () => Promise<void>]
 
-/** How packages find the global object, as esbuild prints it. */
+/** Matches the idioms with which packages get the global object, such as `Function("return this")()`, in esbuild's output. */
 const FINDS_GLOBAL = /(?<![\w$.])(new )?Function\("return this;?"\)\(\)|\(0, eval\)\("this"\)/g
-/** How packages hide an import() from compilers, as esbuild prints it. */
+/** Matches the idiom with which packages hide an import() from compilers, in esbuild's output. */
 const HIDES_IMPORT = /(?<![\w$.])(new )?Function\("\w+", "return import\(\w+\);?"\)/g
 
 const bundles = new Map<string, Bundle>()
@@ -173,7 +173,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   }
 }
 
-/** The code of the inner function of `Compiled`. The body begins on its second line. */
+/** Generates the source of the inner function of `Compiled`. `body` starts on the second line. */
 function functionOf(body: string, globals: readonly string[], isStrict: boolean): string {
   const accessors = globals.map(
     (name) =>

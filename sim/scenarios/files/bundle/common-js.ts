@@ -22,8 +22,8 @@ export function askForModuleObjects(code: string, create: string): string {
 }
 
 /**
+ * Returns a factory for `module` objects. Call it at each start, with the createRequire() of the new process.
  * @param main the path of the program's file among `inputs`.
- * @returns a function for each start, which gets the createRequire() of the process.
  */
 export function prepareModuleObjects(
   inputs: Metafile['inputs'],

@@ -1,5 +1,5 @@
-// Lets c8 and other readers of V8 coverage report the lines of a program. They look up the source map of a script in the files of the
-// coverage folder, where Node.js saves only the maps of modules.
+// Lets c8 and other V8 coverage tools report a program's original lines. They look for source maps in the coverage folder, but Node.js
+// saves only the maps of modules there, so this file saves the map of the bundle.
 
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
@@ -13,10 +13,10 @@ const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/
 
 /** A bundle as V8 gets it. */
 export interface CoveredScript {
-  /** The bundle begins on its second line. */
+  /** The source of the script. The bundled code starts on the second line. */
   readonly code: string
   readonly map: SourceMap
-  /** The paths of the source map are relative to it. */
+  /** The folder to which the paths in the source map are relative. */
   readonly folder: string
   /** The real path of the program. */
   readonly file: string
@@ -24,7 +24,7 @@ export interface CoveredScript {
 
 /**
  * Saves the source map of a script, if V8 coverage is on.
- * @returns the name that the script needs then. It lies beside the program, so that the same patterns include it.
+ * @returns the file name to give the script. It is beside the program, so that the same coverage patterns match both.
  */
 export function prepareCoverage(script: CoveredScript): string | undefined {
   const coverage = coverageFolder()
@@ -43,7 +43,7 @@ export function prepareCoverage(script: CoveredScript): string | undefined {
 /**
  * The modules that have to keep their unused exports, because c8 counts a line that is missing in the bundle as covered.
  * @param own the ES modules of the program itself.
- * @returns those that are loaded before `main` runs. The others keep all exports anyway.
+ * @returns the modules that `main` imports statically. Lazily loaded modules keep all exports anyway.
  */
 export function coveredModules(
   inputs: Metafile['inputs'],

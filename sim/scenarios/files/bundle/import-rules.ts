@@ -83,7 +83,7 @@ export async function checkImportedNames(
       if (kind === 'entry-point') return undefined
       const names = kind === 'import-statement' ? await namesOf(args) : undefined
       if (names === undefined) return { path, external: true }
-      // The same specifier may refer to two different files.
+      // The suffix keeps imports with different export lists apart, because the same specifier may refer to two different files.
       const suffix = `?${names.join()}`
       return { path: nameOf(path), suffix, namespace: 'names', pluginData: names }
     })
@@ -104,7 +104,7 @@ export async function checkImportedNames(
   })
 }
 
-/** @returns undefined if only running the file would tell, or if it cannot be loaded. A file may be replaced for that reason. */
+/** A file's export names. Undefined if only running it would tell, or if it fails to load, which may be why it was replaced. */
 async function exportsOfFile(
   esbuild: typeof Esbuild,
   file: string,
@@ -136,7 +136,7 @@ async function exportsOf(name: string): Promise<readonly string[] | undefined> {
   return name === 'node:process' ? undefined : names
 }
 
-/** @returns undefined for an entry that cannot be simulated. */
+/** The export names of a Lyre entry point. Undefined if the entry point cannot be simulated. */
 async function exportsOfEntry(name: string): Promise<readonly string[] | undefined> {
   await loadEntries([name])
   // No export is called here, so empty stubs can stand in for the process.

@@ -5,7 +5,7 @@ import type { OnResolveArgs } from 'esbuild'
 import { isOfPackage, type Project } from '../project-paths.ts'
 import { IMPORT_JSON, isPath, LOADER, quote } from './module-names.ts'
 
-/** The simulated path, if a real file is a JSON file of the project. The JSON files of packages stay in the bundle. */
+/** The simulated path of a project JSON file. Undefined for other files, including the JSON files of packages, which stay bundled. */
 export function diskPathOf(project: Project, real: string): string | undefined {
   if (!real.endsWith('.json')) return undefined
   const path = project.simulatedPathOf(real)

@@ -10,9 +10,9 @@ import { isPath, isTypeScript, nameOf } from './module-names.ts'
 import { withSimulatedPaths } from './simulated-paths.ts'
 import { type SpecialFiles, VIRTUAL, VirtualModules } from './virtual-modules.ts'
 
-/** The entries of Lyre. The adapters import a package of the user, so they are bundled with it. */
+/** Matches Lyre's entry points, except the Yjs and Automerge adapters. Those import a package of the user, so they are bundled. */
 const LYRE = /^lyre($|\/(?!yjs$|automerge$|package\.json$))/
-/** An adapter imports its errors from the main entry, by a path. */
+/** Matches the adapter files. They import errors from Lyre's main entry point by a relative path, which has to resolve to `lyre`. */
 const ADAPTER_FILE = /[\\/]services[\\/]documents[\\/](yjs|automerge)\.mjs$/
 /** Marks the plugin's own calls of build.resolve(), so that it does not handle them recursively. */
 const ASKED = Symbol('asked')
@@ -33,7 +33,7 @@ export interface Imported {
   readonly replacedFiles: Set<string>
   /** The real paths of the replaced files, by `importKey()` of each import of them. */
   readonly replacedImports: Map<string, string>
-  /** The paths of the JSON files of the project that require() names, as the program sees them. */
+  /** The simulated paths of the project's JSON files that the program loads with require(). */
   readonly requiredJson: Set<string>
 }
 
@@ -43,7 +43,7 @@ interface Context {
   readonly project: Project
   readonly imported: Imported
   readonly virtual: VirtualModules
-  /** The keys of the option `modules`, by the real paths of files and the names of other modules. */
+  /** Maps each replaced module (a file by its real path, any other by name) to its key in the option `modules`. */
   readonly keys: ReadonlyMap<string, string>
 }
 
@@ -68,7 +68,7 @@ export function programPlugin(
         contents: virtual.texts.get(path) as string,
         resolveDir: project.folder,
       }))
-      // The files of an import() with a pattern come here without a call of onResolve().
+      // Replace files here too, because esbuild skips onResolve() for the files that match an import() with a pattern.
       build.onLoad({ filter: /./, namespace: 'file' }, ({ path }) => {
         const key = keys.get(path)
         if (key !== undefined) {
@@ -116,7 +116,7 @@ async function resolve(
   const json = isImport ? undefined : diskPathOf(project, found.path)
   if (json !== undefined) {
     imported.requiredJson.add(json)
-    // An external file goes to the require() of the process at each call, so `require.cache` counts.
+    // Mark the file as external, so that each require() of it goes to the simulated process and respects `require.cache`.
     return { path: json, external: true }
   }
   return found.path.endsWith('.node')
@@ -124,7 +124,7 @@ async function resolve(
     : undefined
 }
 
-/** Packages try to load optional ones, so a missing module is an error only when it is loaded. */
+/** Resolves a missing module to one that fails only when it is loaded, because packages probe for optional dependencies. */
 function resolveAbsent(args: OnResolveArgs, context: Context): OnResolveResult {
   const { path, kind } = args
   const { project, virtual } = context

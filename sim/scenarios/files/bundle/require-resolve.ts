@@ -7,7 +7,7 @@ import type { Project } from '../project-paths.ts'
 
 const projects = new WeakMap<Realm, Project>()
 
-/** Notes the project of the process that is starting. */
+/** Sets the project in which require.resolve() searches for the current process. */
 export function resolveIn(project: Project): void {
   projects.set(currentRealm() as Realm, project)
 }

@@ -7,7 +7,7 @@ import { isOfPackage, type Project, urlOf } from '../project-paths.ts'
 import { isTypeScript, LOADER, META_RESOLVE, quote } from './module-names.ts'
 
 const READS_OWN_PATH = /import\.meta|__dirname|__filename|require\.(main|resolve)/
-/** esbuild follows require() only if no variable shadows it. */
+/** Matches `require` in `const require = createRequire(...)`. It is renamed, because esbuild does not follow a shadowed require(). */
 const OWN_REQUIRE =
   /(?<=\b(?:const|let|var) )require(?= = [\w.]*createRequire\(import\.meta\.url\))/
 
@@ -30,7 +30,7 @@ export async function withSimulatedPaths(
   const asksRequire = /\brequire\b/.test(text) && !text.includes('createRequire')
   if (!readsOwnPath && !asksRequire) return undefined
   const filename = project.simulatedPathOf(real)
-  // TypeScript may be compiled to CommonJS, or run by tsx.
+  // Of TypeScript files, only `.mts` counts as an ES module. The others may be compiled to CommonJS, or run by tsx.
   const isModule = isTypeScript(real)
     ? extname(real) === '.mts'
     : await isEsModule(esbuild, real, text, isOfPackage(filename))
@@ -84,7 +84,7 @@ async function isEsModule(
   isPackaged: boolean,
 ): Promise<boolean> {
   if (extname(real) !== '.js') return extname(real) === '.mjs'
-  // Packages have too many files to run esbuild on each.
+  // Rule out most package files with a regular expression, because running esbuild on each would be too slow.
   if (isPackaged && !/^(import|export)\b/m.test(text)) return false
   const { metafile } = await esbuild.build({
     entryPoints: [real],

@@ -9,7 +9,7 @@ import { VIRTUAL } from './virtual-modules.ts'
 /** Matches `name:line:column` in one of the bundles. */
 let places: RegExp
 
-/** By the names of their scripts. */
+/** The source map and folder of each bundle, by script name. */
 const bundles = new Map<string, Pick<CoveredScript, 'map' | 'folder'>>()
 
 /** The file name for the script of a bundle. */

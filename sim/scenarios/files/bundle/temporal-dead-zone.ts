@@ -12,7 +12,7 @@ const BEFORE_NAME = /\b(const|let|class)\s+$/
 const ASSIGNS = /^ {4}([\w$]+) = /
 const DECLARED_OUTSIDE = /^var [\w$, ]+;$/gm
 
-/** The code of a bundle, with the lines and columns that it had. */
+/** A bundle with its declarations restored. Line and column positions are unchanged. */
 export interface Declarations {
   readonly code: string
   /** The variables of the program's lazily loaded modules. `let` cannot give them a dead zone, so `createLateScope()` does. */
@@ -47,7 +47,7 @@ export function restoreDeclarations(code: string, map: SourceMap, folder: string
   return { code: code.split('\n').map(restore).join('\n'), late }
 }
 
-/** The source map of a package may name files that it does not ship. */
+/** The lines of a source file. Empty if it cannot be read, because a package's source map may name files that it does not ship. */
 function linesOf(path: string): string[] {
   try {
     return readFileSync(path, 'utf8').split(/\r\n|[\n\r\u2028\u2029]/)
@@ -56,7 +56,7 @@ function linesOf(path: string): string[] {
   }
 }
 
-/** Removes the declarations of the late variables, so that the code finds them in a `with` statement around it. */
+/** Removes the declarations of the `late` variables, so that they resolve to the scope object of an enclosing `with` statement. */
 export function withoutLate({ code, late }: Declarations): string {
   const names = new Set(late)
   return code.replace(DECLARED_OUTSIDE, (line) =>
@@ -64,7 +64,7 @@ export function withoutLate({ code, late }: Declarations): string {
   )
 }
 
-/** An object whose properties throw until they have got a value. */
+/** Creates the scope object for the `late` variables. Reading a property throws until it has been assigned. */
 export function createLateScope(names: readonly string[]): object {
   const scope: object = Object.create(null)
   for (const name of names) {

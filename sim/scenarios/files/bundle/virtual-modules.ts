@@ -12,7 +12,7 @@ export const ENTRY = 'lyre-program:entry'
 export interface SpecialFiles {
   /** esbuild has to wrap these in functions (see top-level-await.ts). An import() that never runs forces that. */
   readonly waiting: readonly string[]
-  /** Their unused exports have to stay in the bundle. */
+  /** Files whose unused exports have to stay in the bundle. */
   readonly whole: readonly string[]
 }
 
@@ -32,7 +32,7 @@ export class VirtualModules {
       ),
     ].join('')
     this.#replacements = replacements
-    // The import of `first` closes a cycle, so it runs before the program and can read its exports while the top level still waits.
+    // `first` imports `main` cyclically, so it runs before the program and can expose the exports while the top level is still awaiting.
     this.texts = new Map([
       [ENTRY, `import 'lyre-program:main'${imports}`],
       ['lyre-program:main', `import 'lyre-program:first'; export * as all from ${quote(file)}`],

@@ -31,7 +31,7 @@ export interface Flags {
   readonly syncs: boolean
 }
 
-/** A string stands for the encoding. */
+/** Normalizes an options argument. A string is shorthand for `{ encoding }`. */
 export function optionsOf(given: unknown): Options {
   return typeof given === 'string' ? { encoding: given as BufferEncoding } : (given ?? {})
 }
@@ -54,7 +54,7 @@ export function modeOf(given: unknown, usual: number): number {
   return typeof given === 'string' ? Number.parseInt(given, 8) : Number(given ?? usual) & 0o7777
 }
 
-/** Null means the current position in the file. */
+/** Normalizes a position argument. Returns null for the current position in the file. */
 export function positionOf(given: unknown): number | null {
   return (typeof given === 'number' || typeof given === 'bigint') && given >= 0
     ? Number(given)

@@ -73,7 +73,7 @@ function isOutput(fd: number): boolean {
   return fd === 1 || fd === 2
 }
 
-/** @param rest the offset, the length and the position, or an object with them. */
+/** The buffer slice and file position that a call names. @param rest the offset, length and position, or an object with them. */
 function partOf(
   buffer: unknown,
   rest: readonly unknown[],

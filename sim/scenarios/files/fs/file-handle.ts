@@ -5,11 +5,11 @@ import { createInterface } from 'node:readline'
 import { noteWork } from '../../../../src/base/work-observer.ts'
 import { type Machine, refusing } from '../process-interface.ts'
 
-/** The method of a handle that completes the options of a stream, so that the stream closes the handle. */
+/** The key of a FileHandle method that fills in a stream's options, so that the stream closes the handle. */
 export const STREAM_OPTIONS = Symbol('stream options')
 
 const READ_BYTES = 16_384
-/** The methods of a handle that pass their arguments on, with the functions that they call. */
+/** Maps each FileHandle method that only forwards its arguments to the fs function that it calls. */
 const METHODS = {
   readFile: 'readFile',
   writeFile: 'writeFile',
@@ -22,14 +22,14 @@ const METHODS = {
   datasync: 'fdatasync',
 }
 
-/** The arguments of read() after the descriptor, with the buffer first. It may be missing, or among the options. */
+/** Normalizes the arguments of read() so that the buffer comes first. Callers may omit the buffer, or pass it in the options. */
 export function readArguments(args: readonly unknown[]): readonly unknown[] {
   const [first] = args
   if (ArrayBuffer.isView(first)) return args
   return [Object(first).buffer ?? Buffer.alloc(READ_BYTES), first]
 }
 
-/** @param promised the functions of node:fs as promises, also those that take a descriptor. */
+/** Creates a FileHandle. @param promised the promise versions of the node:fs functions, including those that take a descriptor. */
 export function createHandle(
   machine: Machine,
   module: typeof fs,

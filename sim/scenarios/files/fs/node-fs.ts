@@ -17,7 +17,7 @@ export type NodeFs = typeof realFs
 type Functions = Record<string, (...args: unknown[]) => unknown>
 type Stepper = (...args: unknown[]) => Steps<unknown>
 
-/** Their callbacks also get the buffer. */
+/** The functions whose callback also receives the buffer. */
 const WITH_BUFFER = ['read', 'write', 'writev']
 /** The failure report lists calls of these functions that a crash has interrupted. */
 const CHANGES =
@@ -52,7 +52,7 @@ export function createNodeFs(machine: Machine, files: FileSystem): NodeFs {
       try {
         return runBlocking(files, steps(...args))
       } catch (error) {
-        // The frames of the generators would push the program out of the stack.
+        // Recapture the stack, because the generators' frames would crowd out the program's frames.
         Error.captureStackTrace(error as Error, blocking)
         throw error
       }
@@ -116,7 +116,7 @@ function withCallback(
     if (CHANGES.test(name)) void noteWork(work, call, () => describe(name, first))
     work.then((result) => answer(null, result, ...more), answer)
   }
-  // A symbol tells util.promisify() the names of several results.
+  // Copy the symbol that tells util.promisify() how to name multiple results.
   const real = Reflect.get(realFs, name) as object
   for (const key of Object.getOwnPropertySymbols(real)) {
     if (key !== promisify.custom) Reflect.set(call, key, Reflect.get(real, key))
@@ -147,7 +147,7 @@ function existenceOf(machine: Machine, { accessSync, promises }: NodeFs): object
   }
 }
 
-/** The streams of Node.js take the functions that they call as an option. */
+/** Creates the stream classes. They are the real ones, given the simulated functions through their `fs` option. */
 function streamsOf({ open, close, read, write, fsync }: NodeFs): object {
   const streams: Record<string, unknown> = {}
   for (const name of ['ReadStream', 'WriteStream'] as const) {

@@ -100,7 +100,7 @@ function* readdir(given: unknown, options?: unknown): Steps<(string | fs.Dirent)
   return found
 }
 
-/** Reads all entries at once. Linux too may omit entries that are created after opendir(). */
+/** Reads all entries up front. That is valid, because Linux may also omit entries that are created after opendir(). */
 function* opendir(given: unknown, options?: unknown): Steps<object> {
   const entries = yield* readdir(given, { ...optionsOf(options), withFileTypes: true })
   const readSync = () => entries.shift() ?? null

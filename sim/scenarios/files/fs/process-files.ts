@@ -9,9 +9,9 @@ import type { ProjectFiles } from './project-files.ts'
 
 /** The files of one process. */
 export class ProcessFiles {
-  /** For the program: its paths are checked, and its blocking calls are part of the history. */
+  /** The file system that the program uses. It checks paths, and records blocking calls in the history. */
   readonly system: FileSystem
-  /** For the simulator itself. */
+  /** The same file system without checks and recording, for the simulator itself. */
   readonly raw: FileSystem
   #pendingCount = 0
 

@@ -1,5 +1,5 @@
-// Decides which project files are on a copy's simulated disk. If one were missing there, the program would silently use its defaults,
-// so the scenario has to declare the file's content.
+// Decides which project files appear on the simulated disk. The scenario has to declare the content of a project file that the program
+// reads, because a program that misses the file would silently use its defaults.
 
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { posix, relative, sep } from 'node:path'
@@ -85,7 +85,7 @@ export class ProjectFiles {
     if (real === undefined) return
     if (statSync(real).isDirectory()) {
       if (isOfPackage(path)) makeFolder(fs, path)
-      // Programs often look whether a folder exists, and then create it.
+      // Refuse only listing an undeclared folder, because programs often test whether a folder exists and then create it.
       else if (call === 'readdir') this.#refuseUnnamed(machine, path, real)
     } else if (sources.has(path) || isOfPackage(path) || path === '/package.json') {
       this.#disk().writeFile(path, readFileSync(real))
@@ -98,7 +98,7 @@ export class ProjectFiles {
     const path = posix.resolve('/', given)
     const folder = posix.dirname(path)
     if (project.find(given) !== undefined) this.#settled.add(path)
-    // A recursive mkdir() tries the innermost folder first.
+    // Allow mkdir() without a parent folder, because a recursive mkdir() tries the innermost folder first.
     if (call === 'mkdir' || this.#settled.has(folder) || exists(fs, folder)) return
     const real = project.find(posix.dirname(given))
     if (real !== undefined) this.#refuseUnnamed(machine, folder, real)

@@ -6,7 +6,7 @@ import type { FileCalls, FileSystem } from '../../../../src/host/disk/file-syste
 
 type Call = readonly [name: keyof FileCalls, ...args: unknown[]]
 
-/** A function that makes system calls. It gets the result or the error of each. */
+/** A generator that yields system calls, and is resumed with the result or the error of each. */
 export type Steps<Result> = Generator<Call, Result, unknown>
 
 /** One system call. */
@@ -68,7 +68,7 @@ function withErrno(error: unknown): unknown {
   return typeof number === 'number' ? Object.assign(error as Error, { errno: -number }) : error
 }
 
-/** Ends the steps before their next call once the signal is aborted. They still close their file. */
+/** Makes a generator abortable: once the signal is aborted, each further system call throws, except close(). */
 export function* abortable<Result>(steps: Steps<Result>, signal: AbortSignal): Steps<Result> {
   let step = steps.next()
   while (!step.done) {
