@@ -11,9 +11,9 @@ import { guard } from './terminal/control-characters.ts'
 const EXIT_USAGE = 2
 /** Longer error messages are truncated, because they can quote text from a file or a peer. */
 const ERROR_LENGTH_MAX = 10_000
-/** `lyre web` accepts no shorter token. */
+/** The minimum length of a `lyre web` token. Shorter values are not tokens, so they are not redacted. */
 const TOKEN_LENGTH_MIN = 16
-/** Shorter passwords are not redacted: they could match ordinary words of a message, and the gaps would reveal them. */
+/** Shorter passwords are not redacted: they could match ordinary words of a message, and readers could guess them from the gaps. */
 const PASSWORD_LENGTH_MIN = 7
 /** The password in `mqtt://USER:PASSWORD@HOST`. Users may not escape its special characters, and may omit the scheme. */
 const URL_PASSWORD = /^(?:[^:]*:\/\/)?[^:]*(:.+@)/s
@@ -30,7 +30,7 @@ interface SubcommandEntry {
   readonly isHidden?: true
 }
 
-/** All subcommands below their headings, in the order of `lyre --help`. */
+/** All subcommands, grouped by their headings in `lyre --help`, and in that order. */
 const SUBCOMMANDS_BY_HEADING: Readonly<Record<string, Readonly<Record<string, SubcommandEntry>>>> =
   {
     'Try it, and talk:': {
@@ -46,7 +46,7 @@ const SUBCOMMANDS_BY_HEADING: Readonly<Record<string, Readonly<Record<string, Su
         what: 'send one message, and wait until it was read',
         load: () => import('./subcommands/send.ts'),
       },
-      // `lyre demo` starts it.
+      // Internal: `lyre demo` runs this subcommand in child processes.
       companion: {
         what: 'play a part in the demonstration',
         load: () => import('./subcommands/demo/companion.ts'),
@@ -128,7 +128,7 @@ const SUBCOMMANDS_BY_HEADING: Readonly<Record<string, Readonly<Record<string, Su
         what: 'put an application on machines, with keys and updates',
         load: () => import('./subcommands/install/install.ts'),
       },
-      // `lyre install` starts it.
+      // Internal: `lyre install` runs this subcommand on the target machine.
       installer: {
         what: 'do the work of lyre install on this machine',
         load: () => import('./subcommands/install/remote-installer.ts'),
@@ -223,7 +223,7 @@ export async function call(args: readonly string[], io: ProcessIo): Promise<numb
   } catch (error) {
     if (!(error instanceof CommanderError)) return await report(error, args, io)
     if (usageError !== '') errors.write(await withoutSecrets(usageError, args, io))
-    // Commander may have written the help text. The reader may have closed the pipe because it has read enough.
+    // Flush any help text that Commander wrote, to detect write errors. EPIPE is ignored: the reader may simply have read enough.
     await new Promise((resolve) => output.write('', () => setImmediate(resolve)))
     if (failure !== undefined && failure.code !== 'EPIPE') {
       const unwritten = new Error(`standard output cannot be written: ${failure.message}`)
@@ -242,7 +242,7 @@ function withoutHelpSubcommand(args: readonly string[]): readonly string[] {
   return subcommand.startsWith('-') || SUBCOMMANDS.has(subcommand) ? args : args.slice(0, 1)
 }
 
-/** Creates the command with the flags of the subcommand that is called. */
+/** Creates the Commander program. Only the subcommand that is called gets its flags declared. */
 export async function createProgram(
   [called = '']: readonly string[],
   run: Call,
@@ -307,7 +307,7 @@ async function report(error: unknown, args: readonly string[], io: ProcessIo): P
     const line = { event: 'error', time: Date.now(), message: text, code }
     io.output.write(`${JSON.stringify(line)}\n`)
   }
-  // Compare the name, because importing the class would load all of Lyre.
+  // Compare the error's name instead of using instanceof, because importing UsageError would load all of Lyre.
   return name === 'UsageError' ? EXIT_USAGE : 1
 }
 

@@ -1,12 +1,12 @@
 // Each group that we are in is a room. One of them is the current room; messages in the others are kept and counted as unread.
 // Every room keeps its newest lines, including those that were shown.
 
-/** How many lines a room keeps, and how many characters in all. */
+/** A room keeps at most this many lines, and at most ROOM_LENGTH_MAX characters in total. */
 export const ROOM_LINES_MAX = 1_000
 const ROOM_LENGTH_MAX = 500_000
 
 export interface RoomLine {
-  /** When it arrived, in milliseconds since the epoch. */
+  /** When the line arrived, in milliseconds since the epoch. */
   readonly at: number
   readonly text: string
 }
@@ -95,10 +95,10 @@ export class Rooms {
   }
 
   /**
-   * Adds a line to a room, if it exists.
-   * @param options `message`: it is a message; `named`: it contains our name; `shown`: it is shown even if the room is not the
-   * current one.
-   * @returns whether to show it now.
+   * Adds a line to a room, if the room exists.
+   * @param options `message`: the line is a message; `named`: it mentions our name; `shown`: show it even if the room is not the current
+   * one.
+   * @returns whether to show the line now.
    */
   keep(group: string, line: RoomLine, options: KeepOptions = {}): boolean {
     const { message = false, named = false } = options

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path'
 import { type Environment, readVariable } from '../../src/node/flag-options.ts'
 
-/** These variables name a folder or port that only one process can use. LYRE_NAME is not among them: nodes may share a name. */
+/** The variables that name a folder or port which only one process can use. LYRE_NAME is not listed, because nodes may share a name. */
 const PER_NODE_VARIABLES = [
   'LYRE_STATE',
   'LYRE_REMEMBER',

@@ -23,7 +23,7 @@ import { compareTexts } from './sort-order.ts'
 /** Longer names and messages are cut. */
 const NAME_LENGTH_MAX = 40
 const CUT = '… (the rest is too long to show)'
-/** How many rooms with unread messages the prompt names, and how many characters of each name. */
+/** The prompt lists at most this many rooms with unread messages, and truncates their names to PROMPT_NAME_LENGTH_MAX. */
 const PROMPT_ROOMS_MAX = 3
 const PROMPT_NAME_LENGTH_MAX = 20
 /** How many names one line lists. */
@@ -152,9 +152,7 @@ export class EventFormatter {
     return unique ? shown : `${shown}#${uuid.slice(0, 6)}`
   }
 
-  /**
-   * Adds the time `at` which the lines arrived, and the day if it is not that of `now`. Both are in milliseconds since the epoch.
-   */
+  /** Prefixes each line with its arrival time `at`, and with the day unless that is today. Times are in milliseconds since the epoch. */
   timed(shown: string, { at, now }: { readonly at: number; readonly now: number }): string {
     const time = this.#dim(formatTime({ at, now }))
     return lines(shown)
@@ -174,7 +172,7 @@ export class EventFormatter {
     return appearance
   }
 
-  /** The prompt names the current room and counts unread messages in the others. */
+  /** Formats the prompt: the name of the current room, and the unread counts of the other rooms. */
   prompt(
     group: string | undefined,
     rooms: readonly RoomSummary[],
@@ -217,7 +215,7 @@ export class EventFormatter {
   }
 }
 
-/** The part of a message that is shown. The rest is not decoded, because it can be larger than the heap allows. */
+/** Decodes only the part of a message that is shown, because the whole message may not fit into the heap. */
 export function beginningOf(content: readonly Uint8Array[]): string {
   // A UTF-16 code unit takes at most three bytes of UTF-8. Two more units allow for a character that is cut in half.
   let left = 3 * (MESSAGE_LENGTH_MAX + 2)
@@ -255,7 +253,7 @@ function messageLines(
     .join('\n')
 }
 
-/** Hours and minutes of a time, and the day if it is not that of `now`. Both are in milliseconds since the epoch. */
+/** Formats `at` as hours and minutes, plus the day unless that is today. Times are in milliseconds since the epoch. */
 export function formatTime({ at, now }: { readonly at: number; readonly now: number }): string {
   const date = new Date(at)
   const two = (number: number) => String(number).padStart(2, '0')
@@ -277,7 +275,7 @@ export function hintsOf(evidence: Evidence): string[] {
   return causesOf(evidence).flatMap((cause) => [sanitize(cause.seen), remedyOf(cause)])
 }
 
-/** A warning and the remedies of its causes. The text already names the likeliest cause. */
+/** Formats a warning with its causes and their remedies. The likeliest cause is not repeated, because the warning's text names it. */
 export function warningLines({ text, causes }: WarningEvent): string[] {
   const [likeliest, ...others] = causes
   const result = [sanitize(text)]
@@ -299,7 +297,7 @@ export function withoutLineEnd(text: string): string {
   return text.replace(/\r?\n$/, '')
 }
 
-/** Whether a key or a group belongs to a library of Lyre. Subcommands such as `lyre leader list` show what these mean. */
+/** Whether a value key or a group name is used internally by one of Lyre's libraries. */
 export function isInternal(name: string): boolean {
   return name.startsWith('lyre/')
 }

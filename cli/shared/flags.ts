@@ -17,7 +17,7 @@ import { createFlag, NodeFlag, repeated, SharedFlag } from './subcommand.ts'
 
 export { formatDuration, parseDuration }
 
-/** Flags of the command line and their variables. */
+/** The settings of a node, from command-line flags and environment variables. */
 export interface NodeSettings extends TextSettings, KeySettings, MetricsSettings {
   readonly group?: readonly string[]
   readonly header?: readonly Header[]
@@ -55,7 +55,7 @@ export function withName(command: Command, what?: string): Command {
   return command.addOption(new NodeFlag(TEXT_OPTIONS.name, what))
 }
 
-/** What --name means for subcommands that use defaultName(). */
+/** The help text of --name for subcommands that use defaultName(). */
 export const USER_NAME = 'public name (default user@host)'
 
 /** The heading of the network's flags in --help. */
@@ -121,7 +121,7 @@ export function withHeaders(command: Command): Command {
   )
 }
 
-/** Adds --metrics. @param inTheClear what --in-the-clear allows. */
+/** Adds --metrics and --in-the-clear. @param inTheClear the help text of --in-the-clear. */
 export function withMetrics(
   command: Command,
   inTheClear = 'serve metrics of a sealed network to other machines',
@@ -140,7 +140,7 @@ export function withJson(command: Command, what = 'write lines of JSON, for prog
   return shared(command, '--json', what)
 }
 
-/** Adds a flag with the same meaning for several subcommands, so that they share one variable. */
+/** Adds a flag that several subcommands share, along with its environment variable. */
 function shared<Value>(
   command: Command,
   flag: string,
@@ -186,7 +186,7 @@ export function integer(min: number, max = Number.MAX_SAFE_INTEGER): (text: stri
   }
 }
 
-/** The command to type to run this program again. npx finds it only where it is installed, not in a checkout. */
+/** The command that the user can type to run `lyre` again. `npx lyre` works only where the package is installed, not in a checkout. */
 export function ownCommand(): string {
   const [, main = ''] = process.argv
   if (/[\\/]node_modules[\\/]/.test(main)) return 'npx lyre'

@@ -5,10 +5,10 @@ import { JSON_BYTES_MAX } from '../../json/json-reader.ts'
 import type { LyreOptions } from '../../src/index.ts'
 import { integer } from './flags.ts'
 
-/** A longer text would exceed what JavaScript engines allow. */
+/** The largest value of --json-bytes-max. Longer strings would exceed the limits of JavaScript engines. */
 const LIMIT_MAX = 268_435_456
 
-/** The flag. */
+/** The value of --json-bytes-max. */
 export interface JsonLimitSettings {
   readonly jsonBytesMax?: number
 }
@@ -22,7 +22,7 @@ export function withJsonLimit(command: Command, what: string): Command {
   )
 }
 
-/** The options of a node that the flag sets. */
+/** Converts --json-bytes-max into node options. */
 export function limitsOf({ jsonBytesMax }: JsonLimitSettings): LyreOptions {
   return jsonBytesMax === undefined ? {} : { limits: { jsonBytesMax } }
 }

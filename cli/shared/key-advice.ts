@@ -6,7 +6,7 @@ import { readVariable } from '../../src/node/flag-options.ts'
 import type { KeySettings } from './key-flags.ts'
 import type { ProcessIo } from './process-io.ts'
 
-/** The file in which a subcommand saves a key. @throws UsageError if there is no such place. */
+/** The file in which a subcommand saves a key. @throws UsageError if neither --key nor the home folder provides a path. */
 export function keyFileOf({ key }: KeySettings, { variables }: ProcessIo): string {
   const file = key ?? userKeyFile(variables)
   if (file === undefined)

@@ -12,7 +12,7 @@ export interface KeySettings {
   readonly open?: boolean
 }
 
-/** What --key means for subcommands that change the file. */
+/** The help text of --key for subcommands that change the key file. */
 export const KEY_FLAG = 'file of the key; by default in your configuration folder'
 
 /** Adds --key. */

@@ -28,7 +28,7 @@ export interface Damage {
   readonly number: number
   /** Whether only blank lines follow. */
   readonly isLast: boolean
-  /** Set if the line could not be decoded as text: the reason. */
+  /** Why the line could not be decoded as text. Undefined if it could. */
   readonly reason: string | undefined
 }
 

@@ -85,7 +85,7 @@ export function matchesPeer({ name, uuid = '', headers = {} }: KnownPeer, word: 
   return digits !== undefined && before === name && uuid.startsWith(digits)
 }
 
-/** Whether --peer lets a list show this peer. */
+/** Whether a peer passes the --peer filter. */
 export function isChosen(peer: KnownPeer, { peer: words }: PeerFilterSettings): boolean {
   return words?.some((word) => matchesPeer(peer, word)) ?? true
 }
@@ -172,7 +172,7 @@ function describeAbsent(words: readonly string[]): string {
   return `${sanitize(words.join(', '))} ${words.length === 1 ? 'is' : 'are'} not here`
 }
 
-/** `. Here: ada, bob`, or nothing without peers. */
+/** A suffix for error messages that lists the peers, such as `. Here: ada, bob`. Empty if there are none. */
 function describeHere(lyre: Lyre): string {
   const names = sorted(lyre.peers().map(({ name }) => sanitize(name)))
   return names.length === 0 ? '' : `. Here: ${listNames(names)}`

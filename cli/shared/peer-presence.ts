@@ -10,8 +10,8 @@ const GROUPS_MAX = 100
 /** How many people can be ignored. */
 const IGNORED_MAX = 1_000
 /**
- * Changing the name restarts a person's node, and others find the new one within about a second. So a goodbye is reported only after this
- * delay, unless the peer left its groups first, as a chat does when it really ends.
+ * How long the report of a goodbye is delayed, in case the person is only changing their name. That restarts their node, and peers find the
+ * new node within about a second. There is no delay if the peer left its groups first, as a chat does when it really ends.
  */
 const RETURN_MS = 2_000
 const STABLE_ID = /^[0-9a-f]{32}$/
@@ -53,7 +53,7 @@ export class Presence {
   readonly #gone = new Map<string, Gone>()
   /** Peers with a stable id that said goodbye, by that id. The newest is last. */
   readonly #departures = new Map<string, Departure>()
-  /** By uuid. */
+  /** The uuids of the ignored peers. */
   readonly #ignored = new Set<string>()
 
   /** @param at milliseconds since the epoch. */
@@ -75,7 +75,7 @@ export class Presence {
     return this.#quiet.get(uuid)
   }
 
-  /** The peers that were quiet and are heard again. Each is returned once. */
+  /** Returns the peers that were quiet and are responding again, and forgets that they were quiet. */
   takeReturned(lyre: Lyre): Peer[] {
     const returned: Peer[] = []
     for (const uuid of this.#quiet.keys()) {
@@ -86,9 +86,7 @@ export class Presence {
     return returned
   }
 
-  /**
-   * Finds a peer that has left, by the name at the beginning of a line. Names can contain spaces, so the longest match counts.
-   */
+  /** Finds the departed peer whose name starts `line`. Names can contain spaces, so the longest match wins. */
   gone(line: string): (Gone & { readonly name: string }) | undefined {
     const names = [...this.#gone.keys()].filter((name) => `${line} `.startsWith(`${name} `))
     const name = names.sort((one, other) => other.length - one.length)[0]
@@ -105,7 +103,7 @@ export class Presence {
     const id = stableIdOf(peer.headers)
     if (id === undefined || peer.groups.length === 0) return false
     if (cause !== 'goodbye' && cause !== 'restart') return false
-    // Another node claims the same id. It must not suppress the report about the first one.
+    // A node with the same stable id already has a pending report. Report this one now, so that the pending report is not overwritten.
     if (this.#departures.get(id)?.reported === false) return false
     this.#departures.delete(id)
     const [oldest] = this.#departures.values()

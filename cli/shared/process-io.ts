@@ -13,7 +13,7 @@ export interface ProcessIo {
   readonly variables: Readonly<Record<string, string | undefined>>
   /** Aborted when the subcommand should shut down. Its reason is the exit code. */
   readonly signal: AbortSignal
-  /** The file of this command, which `lyre sim` also runs in threads. It may be a bundle with no other file beside it. */
+  /** The entry file of `lyre`, which `lyre sim` also runs in worker threads. It may be a single-file bundle. */
   readonly file: string
   /** The real network, unless given. */
   readonly network?: Network
@@ -21,7 +21,7 @@ export interface ProcessIo {
   readonly succeeded?: () => void
 }
 
-/** The network in which nodes run, with its clock. A `Simulation` of `lyre/sim` is one. */
+/** The network in which nodes run, with its clock. `Simulation` from `lyre/sim` implements this interface. */
 export interface Network {
   /** Milliseconds on a monotonic clock. */
   readonly now: number

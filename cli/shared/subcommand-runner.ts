@@ -47,8 +47,9 @@ export interface Visit extends VisitHooks {
   /** The node has joined its groups, and is not started yet. */
   readonly lyre: Lyre
   /**
-   * Calls `poll` whenever a peer enters or joins a group, until it has a result. Then it waits for the other nodes in the time that is left.
-   * @returns the last result of `poll`. @throws TimeoutError after `timeoutMs`; the signal's reason.
+   * Calls `poll` whenever a peer enters or joins a group, until `poll` returns a result. Then waits for the remaining nodes until the
+   * timeout at most.
+   * @returns the last result of `poll`. @throws TimeoutError after `timeoutMs`; the signal's reason on abort.
    */
   find<Found>(options: Search<Found>): Promise<Found>
   /** Like find(), but finding nothing is not an error, and the result also lists the nodes that have not answered. */
@@ -68,11 +69,11 @@ export interface Visit extends VisitHooks {
 interface Search<Found> {
   readonly timeoutMs: number
   readonly poll: () => Found | undefined
-  /** Only the members of this group matter. */
+  /** Wait only for the members of this group. */
   readonly group?: string | undefined
-  /** Only the nodes with this name matter. */
+  /** Wait only for nodes with this name. */
   readonly name?: string
-  /** Whether the nodes that are known to be there may take longer than `timeoutMs` to answer. */
+  /** If true, `timeoutMs` does not limit the wait for nodes already discovered. */
   readonly isPatient?: boolean
 }
 
@@ -110,9 +111,9 @@ export const REAL_NETWORK: Network = {
 }
 
 /**
- * Creates a node that is a visitor, runs a subcommand with it, and stops it in any case.
- * @param settings `options`: more options for the node. `isObserver`: as for asVisitor().
- * @returns as perform() does.
+ * Runs a subcommand with a short-lived visitor node, and always stops the node afterwards.
+ * @param settings `options`: more options for the node. `isObserver`: see asVisitor().
+ * @returns the exit code, like perform().
  */
 export async function visit(
   settings: NodeSettings & { readonly options?: LyreOptions; readonly isObserver?: boolean },
@@ -152,8 +153,8 @@ export async function visit(
 }
 
 /**
- * Runs a subcommand that writes lines.
- * @returns the exit code of the subcommand, or of the signal that ended it, or 1 if nobody reads its output any more.
+ * Runs a subcommand, and provides its output helpers.
+ * @returns the exit code of the subcommand or of the signal that ended it, or 1 if the reader closed the output.
  */
 export async function perform(
   settings: { readonly json?: true },
@@ -183,7 +184,7 @@ export async function perform(
       warn: (what) => void errors.write(`lyre: ${hideSecrets(what)}\n`),
       pause: (ms) => pause(ms, leaving.signal, network),
     })
-    // Check before the flush: a reader that closes the pipe later has read everything.
+    // Check for a broken pipe before the flush, because a reader that closes the pipe later has read everything.
     if (output.broken) return 1
     await output.ready()
     return code
@@ -244,7 +245,7 @@ export async function search<Found>(
     const found = poll()
     if (found !== undefined || leftMs() === 0) return { ...synced, found }
     await untilFound(lyre, { signal, timeoutMs: leftMs(), poll, network })
-    // A node that started late may not be the only one, so after a match the loop syncs again.
+    // After a match, loop and sync again, because more nodes may have started late.
     if (poll() === undefined) return { ...synced, found }
   }
 }
@@ -300,7 +301,7 @@ export function tryJoin(lyre: Lyre, group: string): void {
   }
 }
 
-/** Resolves with undefined on abort. Promise.race() with a long-lived promise would leak every result. */
+/** Resolves like `promise`, or with undefined on abort. Avoids Promise.race(), which leaks every result if one promise is long-lived. */
 export function unlessAborted<Result>(
   promise: Promise<Result>,
   signal: AbortSignal,

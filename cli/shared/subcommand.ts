@@ -1,6 +1,5 @@
-// A subcommand of the command line, and the environment variables for its flags. A flag on the command line overrides its variable.
-// Flags that several subcommands share have variables such as LYRE_INTERFACE. The variables of all others contain the subcommand:
-// LYRE_SIM_NODES.
+// A subcommand of the command line, and the environment variables for its flags. A flag on the command line overrides its variable. Shared
+// flags have variables such as LYRE_INTERFACE. For other flags, the variable's name includes the subcommand: LYRE_SIM_NODES.
 
 import {
   Command,
@@ -166,7 +165,7 @@ export class Subcommand extends Command {
       const key = option.attributeName()
       if (text === undefined || this.getOptionValueSource(key) === 'cli') continue
       const value = this.#parseVariable(option, text)
-      // Keep `false` for node options, where it differs from the default: a node uses IPv6 by default if it has no IPv4 address.
+      // `false` is stored only for node options, whose default may be true: a node uses IPv6 by default if it has no IPv4 address.
       if (value === false && !(option instanceof NodeFlag)) continue
       this.setOptionValueWithSource(key, value, 'env')
     }

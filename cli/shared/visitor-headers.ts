@@ -8,7 +8,7 @@ const OBSERVER_HEADER = 'lyre-observer'
 const TAB_HEADER = 'lyre-browser'
 const PUBLISHER_HEADER = 'lyre-publisher'
 
-/** Options for a node that is a visitor. @param isObserver it joins every group only to show it, so other nodes do not miss it there. */
+/** Marks a node as a visitor. @param isObserver whether it joins groups only to display them, so that others need not wait for it. */
 export function asVisitor(options: LyreOptions, isObserver = false): LyreOptions {
   const added = { [HEADER]: 'yes', ...(isObserver && { [OBSERVER_HEADER]: 'yes' }) }
   return { ...options, headers: { ...options.headers, ...added } }
@@ -27,7 +27,7 @@ export function isVisitor({ headers }: Pick<Peer, 'headers'>): boolean {
   return headers[HEADER] === 'yes'
 }
 
-/** Whether a peer has only the first digits of its uuid as its name. A list of devices may put a prefix before them. */
+/** Whether a peer is named just by the first six digits of its uuid, ignoring any `prefix/` from the device list. */
 export function isNameless({ uuid, name }: Pick<Peer, 'uuid' | 'name'>): boolean {
   return name.slice(name.lastIndexOf('/') + 1) === uuid.slice(0, 6)
 }

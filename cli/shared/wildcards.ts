@@ -7,7 +7,7 @@ import { UsageError } from '../../src/index.ts'
 const WILDCARD = /[*?]/
 
 /**
- * The paths that a pattern stands for, in order. A path that exists stands for itself, because a shell may have expanded it already.
+ * Expands a pattern into the matching paths, in order. An existing path is taken literally, because a shell may have expanded it already.
  * @throws UsageError if nothing matches.
  */
 export function expandWildcards(pattern: string): string[] {
@@ -25,7 +25,7 @@ function expand(pattern: string): string[] {
   })
 }
 
-/** As in a shell, a wildcard does not match the dot of a hidden file. */
+/** The names in `folder` that match `pattern`. As in a shell, a wildcard does not match the leading dot of a hidden file. */
 function namesIn(folder: string, pattern: string): string[] {
   try {
     return readdirSync(folder)

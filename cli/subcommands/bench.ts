@@ -29,7 +29,7 @@ interface BenchSettings extends NodeSettings, WaitSettings {
   readonly serve?: true
   /** Bytes of a message, by default 20, 100, 1,024, 10,240 and 102,400. */
   readonly size?: readonly number[]
-  /** Milliseconds for each size and each way, by default 2,000. */
+  /** The duration of each measurement in milliseconds, by default 2,000. */
   readonly duration?: number
   /** Name or uuid of the other node. */
   readonly peer?: string
@@ -41,16 +41,16 @@ const SIZES = [20, 100, 1_024, 10_240, 102_400]
 const SIZE_MAX = 16_777_216
 const DURATION_MS = 2_000
 const WAIT_MS = 5_000
-/** Limit for one size. More round trips do not change the figures. */
+/** The maximum number of round trips per message size. More would not change the result. */
 const ROUND_TRIPS_MAX = 20_000
 /** How many messages are sent between two readings of the clock. */
 const BATCH_COUNT = 64
-/** Limit for the server's reply with its counts, which is always shorter. */
+/** Size limit for the reply in which the server reports its counts. Valid replies are shorter. */
 const COUNT_BYTES_MAX = 1_024
 /** The benchmark gives up after this time without an answer. */
 const ANSWER_TIMEOUT_MS = 60_000
 
-/** Adds the flags of `lyre bench`, and what it does. */
+/** Declares the flags and the action of `lyre bench`. */
 export function declare(subcommand: Subcommand): void {
   subcommand.argument('[peer]', 'the same as --peer')
   withPeer(subcommand, 'name or uuid of a peer that runs lyre bench --serve (default the only one)')
@@ -258,7 +258,7 @@ class BenchConnection {
   }
 }
 
-/** Bytes of a message, and for how long to send such messages. */
+/** The message size in bytes and the duration of one measurement. */
 interface Amount {
   readonly size: number
   readonly durationMs: number

@@ -77,7 +77,7 @@ const FIND_MS = 5_000
 /** Limit for serializing a result. showValue() truncates it further. */
 const SHOWN_LENGTH_MAX = 65_536
 
-/** Adds the flags of `lyre call`, and what it does. */
+/** Declares the flags and the action of `lyre call`. */
 export function declare(subcommand: Subcommand): void {
   subcommand
     .argument('<method>', 'the service and its method, such as lamp.set')
@@ -221,7 +221,7 @@ async function findServer(
   return peer
 }
 
-/** @param isTerminal whether a person reads standard error. */
+/** Creates the function that prints results. @param isTerminal whether standard error is a terminal. */
 function printer(
   { print, printJson, warn }: Visit,
   settings: CallSettings,
@@ -291,7 +291,7 @@ function parseWords(
   })
 }
 
-/** @returns undefined after a signal. @throws UsageError if the file cannot be read, or has no array. */
+/** Reads the JSON array of --args. @returns undefined after a signal. @throws UsageError if the file is unreadable or not an array. */
 async function readArguments(
   file: string,
   jsonBytesMax: number,
@@ -315,7 +315,7 @@ async function readArguments(
   }
 }
 
-/** @throws UsageError unless it is UTF-8. */
+/** Validates UTF-8, and strips a byte-order mark. @throws UsageError if the bytes are not UTF-8. */
 function asText(bytes: Uint8Array): Uint8Array {
   if (!isUtf8(bytes)) throw new UsageError('it is not UTF-8: save it as UTF-8')
   return withoutBom(bytes)

@@ -28,12 +28,12 @@ interface Subcommand {
   readonly what: string
   readonly flags: readonly Flag[]
   readonly subcommands: readonly Subcommand[]
-  /** The possible values of its argument. */
+  /** The possible values of the subcommand's positional argument. */
   readonly words: readonly string[]
   readonly takesFile: boolean
 }
 
-/** Adds the argument of `lyre completion`, and what it does. */
+/** Declares the argument and the action of `lyre completion`. */
 export function declare(subcommand: Command): void {
   subcommand
     .addArgument(new Argument('<shell>', 'the shell').choices(SHELLS))

@@ -53,7 +53,7 @@ interface MqttSettings extends NodeSettings {
   readonly discoveryPrefix?: string
 }
 
-/** The flags for the options that an error of the library may begin with. */
+/** Maps the library's option names, with which its error messages start, to the corresponding flags. */
 const FLAGS: ReadonlyMap<string, string> = new Map([
   ['url', 'the URL'],
   ['site', '--site'],
@@ -75,7 +75,7 @@ const FLAGS: ReadonlyMap<string, string> = new Map([
   ['cert and key', '--cert and --cert-key'],
 ])
 
-/** Adds the flags of `lyre mqtt`, and what it does. */
+/** Declares the flags and the action of `lyre mqtt`. */
 export function declare(subcommand: Subcommand): void {
   subcommand
     .argument('<url>', 'the broker: mqtt://HOST[:PORT], or mqtts:// for TLS')
@@ -98,7 +98,7 @@ export function declare(subcommand: Subcommand): void {
     .option('--proxies-max <n>', 'limit for such peers (default 128)', integer(1))
     .option('--forget <node>', 'delete a node from the broker, and end', parseText)
     .option('--user <name>', 'user at the broker')
-    // Commander would repeat an unknown --password=SECRET in its error.
+    // Declare --password as a hidden flag, because Commander would echo an unknown --password=SECRET in its error.
     .addOption(new Option('--password <secret>').hideHelp())
     .option('--ca <file>', 'certificate of your own authority, as PEM', parsePath)
     .option('--cert <file>', 'certificate of this client, as PEM', parsePath)
@@ -209,7 +209,7 @@ async function bridge(visit: Visit, options: MqttBridgeOptions): Promise<number>
     if (!signal.aborted) await once(signal, 'abort')
     await running.stop()
   } catch (error) {
-    // Ctrl-C is no failure, also while a slow broker delays the start.
+    // Ignore the abort error: Ctrl-C is not a failure, even while a slow broker delays the start.
     if (!signal.aborted || error !== signal.reason) throw error
   }
   return 0

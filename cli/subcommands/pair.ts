@@ -59,7 +59,7 @@ interface PairSettings
   readonly join?: true
   /** The name that the other machine shows. */
   readonly peer?: string
-  /** The same, if it was given as --from. */
+  /** --from, an alias of --peer. */
   readonly from?: string
   readonly replace?: true
   readonly as?: string
@@ -76,7 +76,7 @@ const MEMBER_WAIT_MS = 300_000
 const CATCH_UP_MS = 5_000
 const WAIT_MAX_MS = 3_600_000
 
-/** Adds the flags of `lyre pair`, and what it does. */
+/** Declares the flags and the action of `lyre pair`. */
 export function declare(subcommand: Subcommand): void {
   subcommand.option('--join', 'get the key from a machine that shows a code')
   subcommand.option('--as <name>', 'admit the other machine as a device with this name', parseText)
@@ -182,7 +182,7 @@ type Found = PairSettings & { readonly key: string }
 /** The flags for a node in the network of the devices. */
 function visitorOf(settings: Found, io: ProcessIo): ListSettings {
   const { key, deviceKey, interface: wanted, scan } = settings
-  // Here --port is the port of the pairing, and not that of the network.
+  // Take the network's port from the environment only, because in this subcommand --port is the pairing port.
   const text = readVariable(io.variables ?? {}, TEXT_OPTIONS.port.variable)
   const port = text === undefined ? undefined : parsePort(text)
   return { key, deviceKey, interface: wanted, scan, port, wait: CATCH_UP_MS } as ListSettings
@@ -301,7 +301,7 @@ function hasDeviceFile({ key, deviceKey = `${key}.device` }: Found): boolean {
   return existsSync(deviceKey)
 }
 
-/** Whether the person agrees to lose the key that is there. */
+/** Asks whether the existing key file may be overwritten. */
 async function mayReplace(file: string, questions: Questions): Promise<boolean> {
   if (!questions.isPerson) throw new UsageError(`${file} exists: --replace replaces the key in it`)
   const answer = await questions.ask(`${hideSecrets(file)} has a key already. Replace it? (y/n) `)

@@ -38,7 +38,7 @@ const CELL_LENGTH_MAX = 40
 /** How long --count waits for nodes that have not started yet. */
 const COUNT_WAIT_MS = 2_000
 
-/** Adds the flags of `lyre peers`, and what it does. */
+/** Declares the flags and the action of `lyre peers`. */
 export function declare(subcommand: Subcommand): void {
   subcommand
     .option('--count <n>', 'wait for this many peers; exit with 1 if there are fewer', integer(1))

@@ -30,7 +30,7 @@ const DAY_MS = 86_400_000
 /** How long the old key stays valid after a rotation. */
 const FORMER_DAYS = 7
 
-/** Adds the flags of `lyre secure`, and what it does. */
+/** Declares the flags and the action of `lyre secure`. */
 export function declare(subcommand: Subcommand): void {
   withKeyFile(withJson(subcommand), KEY_FLAG).addHelpText(
     'after',

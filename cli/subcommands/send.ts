@@ -36,7 +36,7 @@ import { sanitize } from '../terminal/control-characters.ts'
 interface SendSettings extends NodeSettings, WaitSettings {
   /** Name or uuid of the recipient, if it is a whisper. */
   readonly peer?: string
-  /** Also holds the recipient, if it was given as --to. */
+  /** --to, an alias of --peer. */
   readonly to?: string
   /** Wait until this many peers are in the group, by default 1. */
   readonly count?: number
@@ -49,7 +49,7 @@ const POLL_MS = 20
 /** The size limit of a message, minus its header. */
 const CONTENT_BYTES_MAX = 67_108_864 - 262
 
-/** Adds the flags of `lyre send`, and what it does. */
+/** Declares the flags and the action of `lyre send`. */
 export function declare(subcommand: Subcommand): void {
   subcommand.argument('[text...]', 'the message; - reads it from standard input')
   withChoice(subcommand, ['peer', 'to'], ['group', 'count'])
@@ -97,7 +97,7 @@ async function send(
   }
   const isInput = words.length === 1 && words[0] === '-'
   const content = isInput ? await readInput(io) : words.join(' ')
-  // A node need not be in a group to send to it.
+  // Join no group, because a node can send to a group without being a member.
   const { name = defaultName() } = settings
   return visit({ ...settings, name, group: [] }, io, async (visit) => {
     const { lyre, printJson, print, warn, printError } = visit
@@ -126,7 +126,7 @@ async function send(
   })
 }
 
-/** Names the members that did not get the message. @returns `code` if there are none, or else 1. */
+/** Reports the members that could not be reached. @returns 1 if there are any, otherwise `code`. */
 function leftOut({ printError }: Visit, { missing }: Synced, code: number): number {
   if (missing.length === 0) return code
   const names = sanitize(listNames(sorted(missing.map(({ name }) => name))))
@@ -152,7 +152,7 @@ async function recipients(
     return { peers, isComplete: true, missing: [] }
   }
   const [groupName = ''] = group
-  // With --count 1, any member will do. A larger count expects specific nodes, so visitors are not counted.
+  // With --count 1, any member counts. A larger --count means that specific nodes are expected, so visitors are excluded.
   const fitting = () =>
     lyre.peersInGroup(groupName).filter((peer) => count === 1 || !isVisitor(peer))
   const poll = () => (fitting().length >= count ? fitting() : undefined)
@@ -192,9 +192,9 @@ function deliver(
 }
 
 /**
- * Waits until each message was confirmed or lost, or no more confirmations can come. A slow link can take long, so it waits for
- * every peer that still gives a sign of life.
- * @returns `missing`: whether a message was not written, or not confirmed by a peer that confirms or has left.
+ * Waits until each message is confirmed or lost, or no more confirmations can come. There is no time limit for a peer that still responds,
+ * because its link may just be slow.
+ * @returns `missing`: whether a message is still unsent, or unconfirmed by a peer that has left or normally sends confirmations.
  */
 async function waitForDelivery(
   { lyre, network, pause }: Visit,
@@ -232,7 +232,7 @@ async function waitForDelivery(
   }
 }
 
-/** Whether something still has to be written to a peer, or the peer has to confirm it. */
+/** Whether data is still queued for a peer, or the peer is one that sends confirmations. */
 function isOwed({ waiting, backlogBytes, confirms }: Diagnostics['peers'][number]): boolean {
   return waiting > 0 || backlogBytes > 0 || confirms
 }

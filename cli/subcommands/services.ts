@@ -33,7 +33,7 @@ const CELL_LENGTH_MAX = 60
 const METHODS_LENGTH = 40
 const HEADS = ['NAME', 'UUID', 'SERVICES', 'METHODS']
 
-/** Adds the flags of `lyre services`, and what it does. */
+/** Declares the flags and the action of `lyre services`. */
 export function declare(subcommand: Subcommand): void {
   withMinimumWait(withPeerFilter(subcommand, 'services of'))
   withNetwork(withJson(withName(subcommand))).addHelpText(

@@ -29,7 +29,7 @@ interface SetSettings extends NodeSettings {
 /** A node can publish at most 64 KiB. */
 const LINE_BYTES_MAX = 65_536
 
-/** Adds the flags of `lyre set`, and what it does. */
+/** Declares the flags and the action of `lyre set`. */
 export function declare(subcommand: Subcommand): void {
   subcommand
     .argument('<key>', 'what the value is about, such as temperature')
@@ -60,7 +60,7 @@ function setValue(
   argument: string,
 ): Promise<number> {
   const { name = defaultName(), keep: keepMs, group: [group] = [] } = settings
-  // A node need not be in the group.
+  // Join no group, because a node can publish a value to a group without being a member.
   return visit({ ...settings, name, group: [], options: { want: [] } }, io, async (visit) => {
     const { lyre, signal, print, printJson, warn } = visit
     const warned = new Set<string>()
@@ -75,7 +75,7 @@ function setValue(
       print(`${sanitize(key)}  ${showValue(value)}`)
       printJson({ reply: 'set', key, value })
     }
-    // A wrong key or flag ends the command before any line is read.
+    // For standard input, first set the key to undefined, so that an invalid key or flag fails before any line is read.
     if (argument === '-') lyre.set(key, undefined, { group, keepMs })
     else set(argument)
     const events = lyre.events({ signal })

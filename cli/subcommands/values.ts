@@ -37,7 +37,7 @@ interface ValuesSettings extends NodeSettings, PeerFilterSettings, MinimumWaitSe
 const CELL_LENGTH_MAX = 60
 const HEADS = ['NAME', 'KEY', 'VALUE', 'AGE']
 
-/** Adds the flags of `lyre values`, and what it does. */
+/** Declares the flags and the action of `lyre values`. */
 export function declare(subcommand: Subcommand): void {
   subcommand
     .argument('[key]', 'show only the values of this key or pattern: "room/*"', parseText)
@@ -110,7 +110,7 @@ function cellsOf({ peer, key, value, ageMs, isOld }: PeerValue): string[] {
   const cells = [peer.name, key, showValue(value)].map((cell) => sanitize(cell, CELL_LENGTH_MAX))
   const seconds = Math.round(ageMs / 1_000)
   const known = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`
-  // The largest age on the wire also stands for an unknown one, as of a retained MQTT message.
+  // The maximum age on the wire also means "unknown", as for a retained MQTT message.
   const age = ageMs >= 2 ** 32 - 1 ? 'unknown' : known
   return [...cells, isOld ? `${age}, its node is gone` : age]
 }

@@ -35,13 +35,13 @@ interface WatchSettings extends NodeSettings, PeerFilterSettings {
   readonly trace?: true
 }
 
-/** After this time without a peer, it shows possible reasons. */
+/** After this time without a peer, `lyre watch` prints possible reasons. */
 const ALONE_MS = 5_000
 const TYPE_WIDTH = 8
 /** Longer messages and lists of headers are cut. */
 const DETAIL_LENGTH_MAX = 1_000
 
-/** Adds the flags of `lyre watch`, and what it does. */
+/** Declares the flags and the action of `lyre watch`. */
 export function declare(subcommand: Subcommand): void {
   withPeerFilter(subcommand, 'events of')
   withGroups(withName(subcommand)).option(

@@ -36,7 +36,7 @@ interface WebSettings extends NodeSettings, JsonLimitSettings {
   readonly readOnly?: true
 }
 
-/** Adds the flags of `lyre web`, and what it does. */
+/** Declares the flags and the action of `lyre web`. */
 export function declare(subcommand: Subcommand): void {
   subcommand
     .option('--lan', 'let phones and other machines open the dashboard')
@@ -115,7 +115,7 @@ function web(settings: WebSettings, io: ProcessIo): Promise<number> {
   })
 }
 
-/** Joins a peer's group. At the limit for groups, it first leaves those that have only passive visitors. */
+/** Joins a peer's group. If the node is at its group limit, it makes room by leaving the groups that contain only passive visitors. */
 function joinOrEvict(lyre: Lyre, peer: Peer, group: string): void {
   // Two observers that followed each other would join and leave groups forever.
   if (isPassiveVisitor(peer)) return

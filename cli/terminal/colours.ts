@@ -1,5 +1,5 @@
-// Gives each person a colour: the same one every time, and different from those of the others while there are enough. All colours
-// can be read on black and on white: their contrast to both is at least 3.3.
+// Assigns each person a stable colour, which is unique while there are enough colours. All colours are readable on black and on white:
+// their contrast to both is at least 3.3.
 
 import { styled } from './control-characters.ts'
 
@@ -16,7 +16,7 @@ export type ColourDepth = 1 | 4 | 8
 
 export class Colours {
   readonly #codes: readonly string[]
-  /** The index in `#codes` by person. */
+  /** Maps each person to the index of their colour in `#codes`. */
   readonly #taken = new Map<string, number>()
 
   constructor(depth: ColourDepth) {

@@ -17,7 +17,7 @@ const UNSAFE = new RegExp(`[${CONTROLS}${LAYOUT}]`, 'g')
 const IN_TEXT = new RegExp(`${OWN_PREFIX}([^])|[${CONTROLS}${LAYOUT}]`, 'g')
 const IN_DATA = new RegExp(`${OWN_PREFIX}([^])|[${CONTROLS}]`, 'g')
 
-/** A longer text of a peer is cut. */
+/** Text from a peer is truncated to this length. */
 export const MESSAGE_LENGTH_MAX = 10_000
 
 /** Matches the escape sequences that styled() adds. */

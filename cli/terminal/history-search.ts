@@ -1,4 +1,4 @@
-// Ctrl-R finds lines that were typed before. Keys add to the wanted text; Ctrl-R again finds an older line.
+// Reverse history search with Ctrl-R. Typing extends the query, and another Ctrl-R finds the next older match.
 
 const WANTED_LENGTH_MAX = 200
 
@@ -6,7 +6,7 @@ const WANTED_LENGTH_MAX = 200
 export class HistorySearch {
   readonly #history: readonly string[]
   #wanted = ''
-  /** The line that was found; the length of the history before anything was found. */
+  /** The index of the current match, or the length of the history if there is none yet. */
   #index: number
 
   /** @param history oldest first; it must not change during the search. */

@@ -1,4 +1,4 @@
-// An output that also takes lines of JSON of any length. It writes a long line only as fast as the reader takes it.
+// An Output that also writes JSON lines of any length. Long lines are written in pieces, with backpressure.
 
 import { setImmediate } from 'node:timers/promises'
 import { encodeLine, type JsonLine } from '../../json/json.ts'
@@ -8,17 +8,17 @@ import { Output } from './output.ts'
 
 /** The approximate memory overhead of a queued line. */
 const LINE_COST_BYTES = 1_024
-/** Yield to the event loop after this many pieces. Writes to a file never signal backpressure, and peers would time this node out. */
+/** Yield to the event loop after this many pieces, or peers would time this node out: writes to a file never signal backpressure. */
 const PIECES_PER_YIELD = 256
 
-/** A short line waits as bytes, outside the heap. */
+/** A queued line. Short lines are stored as Buffers, outside the heap. */
 interface WaitingLine {
   readonly text: Buffer | LongJson
   readonly bytes: number
   readonly limit: MemoryLimit | undefined
 }
 
-/** Keeps texts and lines in their order. */
+/** Writes plain text and JSON lines, in the order of the calls. */
 export class JsonOutput extends Output {
   #queue: WaitingLine[] = []
   #flushed: Promise<void> | undefined

@@ -22,7 +22,7 @@ export interface Key {
 export interface Completion {
   readonly start: number
   readonly candidates: readonly string[]
-  /** Follows the candidate if there is only one. */
+  /** Appended to the completion if there is exactly one candidate. */
   readonly suffix: string
 }
 
@@ -47,7 +47,7 @@ interface State {
 
 /** A paste that has not ended yet. */
 interface Paste {
-  /** Its beginning, as much as a line can take. */
+  /** The pasted text, truncated to the maximum line length. */
   text: string
   length: number
   /** How many line feeds are at its end. */
@@ -89,7 +89,7 @@ export class Editor {
     return this.#text
   }
 
-  /** The index of the character behind the cursor. */
+  /** The cursor position, as the index of the character to its right. */
   get cursor(): number {
     return this.#cursor
   }

@@ -1,5 +1,5 @@
-// Splits an input into lines. Unlike readline, it reads the next chunk only when the lines of the last one are handled, so that a
-// fast writer has to wait.
+// Splits an input into lines, with backpressure: unlike readline, it reads the next chunk only after the lines of the previous chunk are
+// handled.
 
 import { isUtf8 } from 'node:buffer'
 import { GrowingBytes } from '../../json/growing-bytes.ts'
@@ -16,7 +16,7 @@ export interface BadLine {
   readonly beginning: string
 }
 
-/** A bad line of readByteLines(). Of one that is too long, `bytes` has only a beginning. */
+/** A bad line from readByteLines(). If the line is too long, `bytes` holds only its beginning. */
 export interface BadBytes {
   readonly message: string
   readonly bytes: Uint8Array
@@ -60,7 +60,7 @@ export async function* readByteLines(
   let bytes = 0
   const take = (part: Uint8Array) => {
     bytes += part.length
-    // Of a line that is too long, only the beginning is needed.
+    // Keep only the beginning of a line that is too long.
     if (bytes <= lineBytesMax || kept.length < BEGINNING_BYTES_MAX) kept.add(part)
   }
   const finish = () => {
@@ -76,11 +76,11 @@ export async function* readByteLines(
   for await (const chunk of decodeStream(input, name)) {
     if (chunk.length === 0) continue
     const lines: (Uint8Array | BadBytes)[] = []
-    // A line feed behind a carriage return ends the same line, even if it comes later.
+    // Skip the LF of a CRLF that is split across two chunks.
     let start = isReturned && chunk[0] === LINE_FEED ? 1 : 0
     let [feed, carriageReturn] = [-1, -1]
     for (;;) {
-      // Reuse each position until it is passed, so that no byte is searched twice.
+      // Search for the next LF or CR only after passing the previous match, so that no byte is scanned twice.
       if (feed < start) feed = find(chunk, LINE_FEED, start)
       if (carriageReturn < start) carriageReturn = find(chunk, CARRIAGE_RETURN, start)
       const end = Math.min(feed, carriageReturn)
@@ -104,7 +104,7 @@ function find(chunk: Uint8Array, byte: number, start: number): number {
 
 const decoder = new TextDecoder('utf-8')
 
-/** Removes a byte-order mark at the beginning of a line, because joined files have one in the middle. */
+/** Removes a byte-order mark at the beginning of a line, because concatenated files can have one in the middle. */
 export function withoutBom(line: Uint8Array): Uint8Array {
   return line[0] === 0xef && line[1] === 0xbb && line[2] === 0xbf ? line.subarray(3) : line
 }

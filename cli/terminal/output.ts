@@ -11,8 +11,8 @@ export class Output {
   #hasFailed = false
 
   /**
-   * @param broken called once when nothing can be written any more. The reason is written to `errors`, unless the reader has just
-   * gone away, as in `lyre pipe | head -1`.
+   * @param broken called once when the stream fails. The error is written to `errors`, unless the reader merely closed the pipe, as in
+   * `lyre pipe | head -1`.
    */
   constructor(stream: Writable, broken: () => void, errors: Writable = process.stderr) {
     this.#stream = stream
@@ -32,7 +32,7 @@ export class Output {
     return this.#broken
   }
 
-  /** Whether it broke for another reason than a reader that has left, such as a full disk. */
+  /** Whether writing failed with an error other than a closed pipe, such as a full disk. */
   get hasFailed(): boolean {
     return this.#hasFailed
   }
@@ -53,7 +53,7 @@ export class Output {
     })
   }
 
-  /** Resolves when the queue is empty, or the reader has gone. It is undefined if there is nothing to wait for. */
+  /** Resolves when the queue is empty, or the reader has gone. Returns undefined if there is nothing to wait for. */
   ready(): Promise<void> | undefined {
     return this.#broken ? undefined : this.#blocked
   }

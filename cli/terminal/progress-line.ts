@@ -25,7 +25,7 @@ export class Bar {
     return this.#stream !== undefined
   }
 
-  /** Draws the bar. @param share from 0 to 1. @param facts texts behind the bar, as many as fit. */
+  /** Draws the bar. @param share the progress, from 0 to 1. @param facts labels after the bar, as many as fit. */
   draw(share: number, facts: readonly string[]): void {
     if (this.#stream === undefined) return
     this.#isDrawn = true

@@ -5,7 +5,7 @@ import type { ReadStream } from 'node:tty'
 import { UsageError } from '../../src/index.ts'
 import { type BadLine, readLines } from './line-reader.ts'
 
-/** Answers are codes and names. */
+/** Length limit for an answer. Valid answers are short codes and names. */
 const ANSWER_BYTES_MAX = 4_096
 
 /** Questions with answers of one line. They go to standard error, because standard output is for results. */
@@ -31,7 +31,7 @@ export class Questions {
     signal.addEventListener('abort', this.#close)
   }
 
-  /** @throws UsageError if the input ends or is no text, or the reason of the signal. */
+  /** Asks a question, and returns the answer. @throws UsageError if the input ends or is not text; the signal's reason on abort. */
   async ask(question: string): Promise<string> {
     this.#signal.throwIfAborted()
     if (this.isPerson) this.#errors.write(question)

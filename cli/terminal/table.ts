@@ -5,8 +5,8 @@ import { textWidth } from './text-width.ts'
 const GAP = '  '
 
 /**
- * Formats rows of cells below their heads. If the columns are wider than `widthMax` together, the last ones follow below, again with
- * the first column.
+ * Formats a table with column headings. If it is wider than `widthMax`, the columns that do not fit form further tables below, each of
+ * which repeats the first column.
  */
 export function tableOf(
   heads: readonly string[],
@@ -56,7 +56,7 @@ function partsOf(widths: readonly number[], widthMax: number): number[][] {
   return parts
 }
 
-/** Without a terminal, lines can be of any length. */
+/** The width of the terminal, or Infinity if the output is not a terminal. */
 function terminalWidth(): number {
   return process.stdout.columns || Number.POSITIVE_INFINITY
 }

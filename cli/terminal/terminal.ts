@@ -1,4 +1,4 @@
-// Standard input and output as lines. On a terminal a prompt stays below the lines that arrive, with what is being typed.
+// Line-based standard input and output. On a terminal, the prompt and the text being typed stay below the printed lines.
 
 import { emitKeypressEvents } from 'node:readline'
 import type { ReadStream, WriteStream } from 'node:tty'
@@ -12,16 +12,16 @@ import { readLines } from './line-reader.ts'
 import type { Output } from './output.ts'
 import { breakRows, textWidth, wrapLine } from './text-width.ts'
 
-/** Called for the person or program at the terminal. */
+/** Callbacks for input, which is either typed by a person or piped by a program. */
 export interface TerminalHandlers {
   /**
-   * A line was entered; a pasted one can have line feeds.
-   * @returns what a program has to wait for before its next line is read.
+   * A line was entered. A pasted line can contain line feeds.
+   * @returns a promise if reading the next line of piped input has to wait.
    */
   line(line: string): Promise<void> | undefined
   /** A person has pressed a key on an empty line. */
   typing?(): void
-  /** A line of a program could not be read. */
+  /** A line of piped input could not be read. */
   unreadable?(why: string): void
   /** There are no further lines: the input ended, Ctrl-C or Ctrl-D was pressed, or the terminal or the reader has gone away. */
   end(): void
@@ -42,13 +42,13 @@ export interface Prompt {
 const CLEAR_DOWN = '\x1b[J'
 const PASTE_ON = control('\x1b[?2004h')
 const PASTE_OFF = control('\x1b[?2004l')
-/** The typed text takes at most this many rows and half of the screen. If it is longer, the part around the cursor is shown. */
+/** The input area takes at most this many rows, and at most half the screen. For longer text, it shows the part around the cursor. */
 const INPUT_ROWS_MAX = 8
 /** Printed lines are batched until the next event loop iteration, or until they have this many characters. */
 const PENDING_LENGTH_MAX = 65_536
 /** Limit for a line of piped input. Several copies of such a line still fit into a small heap. */
 const LINE_BYTES_MAX = 16_777_216
-/** A longer pause between two keys means that a paste has ended. */
+/** A pause between two keys that is longer than this means that a paste has ended. */
 const PASTE_PAUSE_MS = 500
 /** How many candidates are listed; the others are counted. */
 const CANDIDATES_MAX = 60
@@ -75,7 +75,7 @@ export function colourDepth(): ColourDepth {
   return depth >= 8 ? 8 : depth >= 4 ? 4 : 1
 }
 
-/** Standard input and output as lines. There can be only one, because both belong to the process. */
+/** Line-based standard input and output. Create only one instance, because these streams belong to the whole process. */
 export class Terminal {
   readonly #output: JsonOutput
   readonly #screen: Screen | undefined
@@ -94,7 +94,7 @@ export class Terminal {
     void this.#read(handlers)
   }
 
-  /** Reads the lines of a program until they end or cannot be read. */
+  /** Reads piped input until it ends or cannot be read. */
   async #read(handlers: TerminalHandlers): Promise<void> {
     const batches = readLines(process.stdin, LINE_BYTES_MAX)
     const next = () =>
@@ -112,12 +112,12 @@ export class Terminal {
     handlers.end()
   }
 
-  /** Whether it has a prompt. */
+  /** Whether the terminal is interactive, and so shows a prompt. */
   get interactive(): boolean {
     return this.#screen !== undefined
   }
 
-  /** Sets the prompt. Does nothing for a program. */
+  /** Sets the prompt. Does nothing unless interactive. */
   prompt(prompt: Prompt): void {
     this.#screen?.prompt(prompt)
   }
@@ -133,12 +133,12 @@ export class Terminal {
     this.#output.write(line)
   }
 
-  /** Rings the bell. Does nothing for a program. */
+  /** Rings the bell. Does nothing unless interactive. */
   ring(): void {
     if (this.interactive) this.#output.write(control('\x07'))
   }
 
-  /** Clears the screen. Does nothing for a program. */
+  /** Clears the screen. Does nothing unless interactive. */
   clear(): void {
     this.#screen?.clear()
   }
@@ -181,7 +181,7 @@ class Screen {
   #prompt: Prompt | undefined
   #drawn: Drawn | undefined
   #pending = ''
-  /** Characters that did not fit. A terminal without bracketed pastes sends each as a key, so they are reported together. */
+  /** Counts characters rejected by a full line. They are reported together, because without bracketed paste each arrives as its own key. */
   #leftOutCount = 0
   #leftOutTimer: NodeJS.Timeout | undefined
   #keyAt = 0
@@ -348,7 +348,7 @@ class Screen {
     if (this.#drawn === undefined) return ''
     const { widths, row, column } = this.#drawn
     const columns = this.#columns
-    // If the window became narrower, a row can now take several.
+    // If the window became narrower, one drawn row may now wrap over several rows.
     const taken = (width: number) => (reflows() ? Math.max(1, Math.ceil(width / columns)) : 1)
     const above = widths.slice(0, row).reduce((sum, width) => sum + taken(width), 0)
     const within = reflows() ? Math.floor(column / columns) : 0

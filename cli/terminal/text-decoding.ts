@@ -1,5 +1,5 @@
-// Decodes input that people and programs save as text. PowerShell writes UTF-16, and archived logs are compressed with gzip: both
-// are read like UTF-8. Errors name other formats.
+// Decodes text input. Besides UTF-8, it accepts UTF-16, which PowerShell writes, and gzip, as used for archived logs. For other formats,
+// the error message names the format.
 
 import { pipeline, Readable } from 'node:stream'
 import { TextDecoder } from 'node:util'
@@ -32,9 +32,9 @@ const TEXT_BYTES_MAX = 64_000_000
 const UNPACKING = { finishFlush: constants.Z_SYNC_FLUSH }
 
 /**
- * Reads a whole text. Lines end with a line feed, whatever they ended with.
- * @param name the file in error messages.
- * @throws UsageError that names what the bytes are if they are no text.
+ * Decodes a whole text, and normalizes its line ends to line feeds.
+ * @param name the file's name for error messages.
+ * @throws UsageError that names the format if the bytes are not text.
  */
 export function decodeText(bytes: Uint8Array, name: string): string {
   try {
@@ -47,8 +47,8 @@ export function decodeText(bytes: Uint8Array, name: string): string {
 }
 
 /**
- * Reads a stream as UTF-8. Each chunk is returned when it arrives; only the first two bytes are read together.
- * @param name the input in error messages.
+ * Converts a stream to UTF-8. Chunks are yielded as they arrive; only the first two bytes are buffered, to detect the encoding.
+ * @param name the input's name for error messages.
  * @throws UsageError as decodeText() does.
  */
 export async function* decodeStream(
@@ -78,7 +78,7 @@ async function* decodeFrom(
     }
     const all = resume(beginning, chunks)
     if (isPacked && isGzip(beginning)) {
-      // The pipeline passes errors of its source to the reader.
+      // The callback can ignore errors, because pipeline() also passes them to the reader of `unpacked`.
       const unpacked = pipeline(Readable.from(all), createGunzip(UNPACKING), () => {})
       yield* decodeFrom(unpacked, name, false)
       return
@@ -126,7 +126,7 @@ function encodingOf(beginning: Uint8Array, name: string): Encoding {
     throw new UsageError(`${name} is ${foreign.what}: ${foreign.remedy ?? 'unpack it first'}`)
   }
   const [first, second, third, fourth] = beginning
-  // A power cut leaves runs of zero bytes, which no text in UTF-16 has.
+  // Do not mistake a run of zero bytes, as left by a power cut, for UTF-16.
   const isZeroed = first !== 0xff && second === 0 && third === 0 && fourth === 0
   if (second === undefined || isZeroed) return 'utf-8'
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le'

@@ -6,7 +6,7 @@ import { STYLE } from './control-characters.ts'
 
 const segmenter = new Intl.Segmenter(undefined, { granularity: 'grapheme' })
 
-/** The segmenter of Node.js 20 takes quadratic time, so it gets a text in parts of this length. */
+/** Text is segmented in windows of this length, because Intl.Segmenter takes quadratic time in Node.js 20. */
 const WINDOW_LENGTH = 256
 const ASCII = /^[\x20-\x7e]*$/
 
@@ -116,7 +116,7 @@ export function wrapLine(
   return wrapped
 }
 
-/** The beginning of each row after the first. Words wider than a row are broken, and also text between wide characters. */
+/** The start index of each row after the first. Rows break at spaces and next to wide characters, and inside words wider than a row. */
 function rowStarts(
   text: string,
   { columns, indent = 0 }: { readonly columns: number; readonly indent?: number },

@@ -4,9 +4,9 @@ import type { Lyre, Peer } from '../../../src/index.ts'
 import type { AgedLine } from './earlier-lines-codec.ts'
 import type { RoomMemory, StoredLine } from './recent-lines.ts'
 
-/** How long to collect `has` replies before choosing the member with the most lines. A later one is asked only if it has more. */
+/** How long to collect `has` replies before choosing the member with the most lines. A late member is asked only if it has more lines. */
 const CHOICE_MS = 300
-/** After this time, the next member is asked. */
+/** If a member has not sent its lines within this time, the next member is asked. */
 const ANSWER_TIMEOUT_MS = 3_000
 /** How many members are asked for their lines. */
 const GETS_MAX = 3
@@ -24,10 +24,10 @@ export interface CatchUpOptions {
 }
 
 interface Member {
-  /** When its `has` reply arrived. From then on it is connected to this chat, so its new lines arrive directly. */
+  /** When the member's `has` reply arrived. From then on the member is connected to this chat, so its new lines arrive directly. */
   answeredAt?: number
   state: 'met' | 'asked' | 'counted' | 'awaited' | 'done'
-  /** How many lines it has. */
+  /** How many lines the member has stored. */
   count: number
 }
 
@@ -45,7 +45,7 @@ export class CatchUp {
     this.#options = options
   }
 
-  /** A peer is in the room. Call it again when that peer enters the channel. */
+  /** Adds a member of the room, and asks how many lines it has. Call it again when that member enters the channel. */
   meet(uuid: string): void {
     const { send } = this.#options
     const member = this.#members.get(uuid) ?? { state: 'met', count: 0 }
@@ -53,7 +53,7 @@ export class CatchUp {
     if (member.state === 'met' && this.#getsLeft > 0 && send(uuid, 'ask')) member.state = 'asked'
   }
 
-  /** A peer has left the room. After losing all members this chat may miss lines, so it will catch up again. */
+  /** Removes a member. If it was the last one, catching up starts over, because this chat may miss lines while it is alone. */
   part(uuid: string): void {
     if (!this.#members.delete(uuid) || this.#members.size > 0) return
     this.#getsLeft = GETS_MAX

@@ -16,7 +16,7 @@ import { History } from './input-history.ts'
 const RETURN_TIMEOUT_MS = 3_000
 /** Without a terminal, how long the first line waits for a peer to join the room. */
 const FIRST_PEER_TIMEOUT_MS = 5_000
-/** How long to wait for nodes outside the room. It is shorter, because most scripts do not need them. */
+/** How long a script waits for nodes outside the room. Shorter than the wait for members, because most scripts do not need these nodes. */
 const OTHERS_TIMEOUT_MS = 2_000
 /** Without a terminal, how long to wait at exit for the messages to be confirmed. */
 const CONFIRM_TIMEOUT_MS = 5_000
@@ -69,11 +69,11 @@ export interface ChatOptions {
 }
 
 /**
- * Starts a node, lets a person or a program talk with it, and stops it.
- * @param create makes the node, and another one for each new name.
- * @param options `groups` are joined, and lines go to the first. `intro` is printed once the node has started. `leave` is called
- * at the end, before the node is stopped.
- * @returns the exit code: 1 if a command of a program failed or its message reached nobody, or if the output cannot be written any more.
+ * Starts a node, lets a person or a program chat through it, and stops it.
+ * @param create creates the node, and a new node after each /nick.
+ * @param options `groups` are joined, and lines go to the first. `intro` is printed once the node has started. `leave` is called at the
+ * end, before the node is stopped.
+ * @returns the exit code: 1 if a program's command failed or its message reached nobody, or if the output cannot be written any more.
  * @throws UsageError if the history or the transcript cannot be used.
  */
 export function runChat(create: (name?: string) => Lyre, options: ChatOptions): Promise<number> {
@@ -90,7 +90,7 @@ class Chat {
   #lyre: Lyre
   /** Settles when all events of our node have been shown. */
   #shown: Promise<void> = Promise.resolve()
-  /** Lines and shortcuts that are typed before this settles wait in `#held`. */
+  /** Set while input is paused. Typed lines and shortcuts are queued in `#held` until this promise settles. */
   #pausing: Promise<void> | undefined
   readonly #held: (() => void)[] = []
   #failure: unknown
@@ -168,7 +168,7 @@ class Chat {
           return this.#pausing ?? this.#drained()
         },
         typing: () => {
-          // While a /reply is queued, its recipient must not change.
+          // Ignore typing while input is queued, because handleTyping() would change the recipient of a queued /reply.
           if (this.#held.length === 0) conversation.handleTyping()
         },
         unreadable: (why) => {
@@ -199,7 +199,7 @@ class Chat {
     else this.#held.push(act)
   }
 
-  /** Lets typed lines wait until `work` is done. */
+  /** Queues typed lines until `work` is done. */
   #pause(work: Promise<void>): void {
     const fail = (error: unknown) => {
       this.#failure = error
@@ -228,7 +228,7 @@ class Chat {
     return events
   }
 
-  /** Shows all events until the last, no faster than they are read. */
+  /** Displays the node's events until they end, with backpressure from the output. */
   #follow(events: AsyncIterableIterator<ChatEvent>): void {
     this.#conversation.enter(this.#lyre)
     const show = async () => {
@@ -267,14 +267,14 @@ class Chat {
       const timeoutMs = FIRST_PEER_TIMEOUT_MS
       const synced = await search(lyre, { signal, timeoutMs, poll, group, isPatient: true })
       if (!synced.isComplete) this.#conversation.notice(describeMissing(synced))
-      // A line may name a node outside of the room.
+      // Also wait for nodes outside the room, because an input line may address one of them.
       await lyre.synced({ signal, timeoutMs: OTHERS_TIMEOUT_MS })
     } catch (error) {
       if (!signal.aborted) throw error
     }
   }
 
-  /** Waits until others have read our messages, and files have arrived. @returns whether somebody got each message. */
+  /** Waits until our messages are confirmed and file transfers have ended. @returns whether each message reached at least one peer. */
   async #reportOutcome(): Promise<boolean> {
     const { signal } = this.#options
     const { deliveries } = this.#conversation

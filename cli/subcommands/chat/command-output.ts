@@ -22,7 +22,7 @@ export interface ChatContext {
   readonly rooms: Rooms
   readonly presence: Presence
   readonly status: ChatStatus
-  /** The name of a room for people: its group, or `@bob`. */
+  /** The display name of a room: its group, or `@bob` for a private room. */
   labelOf(room: string): string
   /** Shows a line to the person. */
   notice(line: string): void
@@ -118,7 +118,7 @@ export function describePeers({ lyre, formatter, presence }: ChatContext, now: n
   })
 }
 
-/** A line for each room, and one for the groups of others. */
+/** A line for each of our rooms, and one line for the groups that only peers have joined. */
 export function describeRooms({ lyre, formatter, rooms, labelOf }: ChatContext): string[] {
   const lines = rooms.list().map(({ group, unreadCount, named }, index) => {
     const here = group === rooms.current ? ' (here)' : ''

@@ -79,7 +79,7 @@ export function parseCommand(line: string): {
   }
 }
 
-/** Whether a line would be a command without the spaces before it. */
+/** Whether a line is a command with leading whitespace. */
 export function isIndentedCommand(line: string): boolean {
   return /^\s+\//.test(line) && parseCommand(line.trimStart()).names.length > 0
 }
@@ -91,7 +91,7 @@ export interface Addressee {
   readonly handle: string
 }
 
-/** The peers that a line begins with, and the rest of it. There are several peers if they have the same name. */
+/** Splits a line into the peers named at its start and the remaining text. Several peers match if they share a name. */
 export function findAddressees(
   line: string,
   addressees: readonly Addressee[],

@@ -1,5 +1,5 @@
-// Turns events into lines, and typed lines into messages and commands. On a terminal only the current room is shown, with times,
-// and only people in our rooms are announced; a program gets everything at once. chat.ts starts and stops the node.
+// Turns events into displayed lines, and typed lines into messages and commands. A terminal shows only the current room, with times, and
+// announces only people in our rooms. Non-interactive output includes everything. chat.ts starts and stops the node.
 
 import { encodeLine, eventToJson, type JsonLine } from '../../../json/json.ts'
 import {
@@ -61,17 +61,17 @@ export type ChatEvent = LyreEvent | OverrunEvent
 export type Display = Pick<Terminal, 'print' | 'printLong' | 'prompt' | 'ring' | 'clear'>
 
 export interface ConversationOptions {
-  /** Whether a person reads it on a terminal. */
+  /** Whether the chat runs on a terminal, as opposed to being driven by a program. */
   readonly interactive: boolean
   readonly json: boolean
   readonly bell: boolean
   /** Neither show earlier lines, nor keep any for others. */
   readonly liveOnly: boolean
-  /** A file to write everything to. */
+  /** The file to which the conversation is appended. */
   readonly transcript?: string | undefined
-  /** Starts a node with another name. @throws UsageError if nobody can have that name. */
+  /** Restarts the node under a new name. @throws UsageError if the name is invalid. */
   nick(name: string): void
-  /** Lets typed lines wait until `work` is done. */
+  /** Queues typed lines until `work` is done. */
   pause(work: Promise<void>): void
   quit(): void
 }
@@ -90,7 +90,7 @@ export class Conversation {
   #transcript: Transcript | undefined
   #lyre: Lyre
   #formatter: EventFormatter
-  /** While our node is replaced by one with another name. */
+  /** True while /nick is replacing our node. */
   #renaming = false
   /** The former groups of reconnecting peers, by uuid. Joining these again is not announced. */
   readonly #returning = new Map<string, Set<string>>()
@@ -135,14 +135,14 @@ export class Conversation {
     this.#display = display
   }
 
-  /** Continues with another node, which has started. */
+  /** Attaches to a started node: the first one, or its replacement after /nick. */
   enter(lyre: Lyre): void {
     this.#lyre = lyre
     this.#formatter = this.#createFormatter(lyre)
     this.sent.enter(lyre)
     this.#received.enter(lyre)
     this.#status.enter(lyre)
-    // Not in handleEvent(), which misses events if the reader is slow.
+    // Listen for `exit` directly, because handleEvent() misses events if the output is read slowly.
     lyre.on('exit', ({ peer, lost }) => this.deliveries.settle(peer.uuid, lost))
     for (const group of lyre.ownGroups()) {
       this.#rooms.add(group)
@@ -164,7 +164,7 @@ export class Conversation {
     for (const line of describeSelf(this.#lyre)) this.notice(line)
   }
 
-  /** Whether files are on their way. */
+  /** Whether a file transfer is in progress. */
   get isBusy(): boolean {
     return this.sent.isBusy || this.#received.isBusy
   }
@@ -192,7 +192,7 @@ export class Conversation {
 
   // Renaming. It needs a new node, because a node sends its name only once.
 
-  /** Our node is about to stop. One with another name follows. */
+  /** Call it before /nick stops our node. Remembers the peers' groups, so that their rejoining is not announced. */
   beginRenaming(): void {
     this.#renaming = true
     for (const { uuid, groups } of this.#lyre.peers()) this.#returning.set(uuid, new Set(groups))
@@ -244,7 +244,7 @@ export class Conversation {
     if (event.type === 'enter' || event.type === 'join') this.#reportNamesake(event.peer)
   }
 
-  /** Reports peers that are heard again or have left for good. There are no events for that, so call it once a second. */
+  /** Reports quiet peers that respond again, and departed peers that have not returned. Neither has an event, so call it once a second. */
   pollPresence(now: number): void {
     this.#reportDepartures(now)
     for (const peer of this.#presence.takeReturned(this.#lyre)) {
@@ -258,7 +258,7 @@ export class Conversation {
     }
   }
 
-  /** Whether the reader cares about a peer. On a terminal, these are only the people in our rooms. */
+  /** Whether to announce changes of a peer. A terminal announces only the people in our rooms. */
   #isRelevant(peer: Pick<Peer, 'groups'> & Partial<Pick<Peer, 'headers' | 'uuid'>>): boolean {
     if (!this.#options.interactive) return true
     const { groups, headers = {}, uuid = '' } = peer
@@ -524,7 +524,7 @@ export class Conversation {
     }
   }
 
-  /** The room that a person means by a group, or by the label `@bob` of a private room. */
+  /** Resolves a typed group name, or the label `@bob` of a private room, to the key of the room. */
   #roomCalled(typed: string): string {
     const isMeant = ({ group }: RoomSummary): boolean => this.#whispers.labelOf(group) === typed
     return this.#rooms.list().find(isMeant)?.group ?? typed
@@ -676,12 +676,12 @@ export class Conversation {
 
   // Output.
 
-  /** Adds a line to its room, or to the current one, and shows it if that is the current room. */
+  /** Stores a line in its room (by default the current room), and prints it if that room is the current one. */
   #post(
     text: string,
     about: {
       readonly group?: string | undefined
-      /** The private room of a whisper. It is shown at once in any room. */
+      /** The private room that stores a whisper. Whispers are printed at once, whichever room is current. */
       readonly room?: string | undefined
       readonly message?: boolean
       readonly named?: boolean

@@ -1,10 +1,10 @@
-// Tracks whether each chat message has reached at least one peer. A peer reads messages in order, so its unread ones are the last ones.
-// Therefore only the last message to each set of recipients has to be remembered.
+// Tracks whether each chat message has reached at least one peer. A peer reads messages in order, so it is enough to track the last message
+// to each set of recipients.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
 import { Recent } from '../../shared/bounded-cache.ts'
 
-/** How many exited peers keep their count of lost messages, which the chat may show later. */
+/** For how many exited peers the count of lost messages is kept, so that the chat can show it later. */
 const SETTLED_MAX = 1_024
 
 /** The delivery counts of a chat. */
@@ -20,7 +20,7 @@ export interface Outcome {
 export class Deliveries {
   /** How many messages each peer was sent, by uuid. */
   readonly #counts = new Map<string, number>()
-  /** For each set of recipients: the number of the last message at each recipient that is not settled yet. */
+  /** For each set of recipients, maps each recipient that still awaits settle() to the number of the set's last message. */
   readonly #open = new Map<string, Map<string, number>>()
   readonly #lostCounts = new Recent<string, number>(SETTLED_MAX)
   #sent = 0
@@ -40,7 +40,7 @@ export class Deliveries {
     this.#open.set([...numbers.keys()].join(), numbers)
   }
 
-  /** How many messages of the chat a settled peer may not have read. */
+  /** How many chat messages a peer may not have read. Known only after settle(). */
   lostAt(uuid: string): number {
     return this.#lostCounts.get(uuid) ?? 0
   }

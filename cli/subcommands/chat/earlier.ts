@@ -13,7 +13,7 @@ export type ShowEarlier = (group: string, source: Peer, lines: readonly AgedLine
 
 interface Room {
   readonly memory: RoomMemory
-  /** The members that got the lines, by uuid. */
+  /** The uuids of the members to which we have sent our stored lines. */
   readonly served: Set<string>
   readonly catchUp: CatchUp | undefined
 }
@@ -58,7 +58,7 @@ export class EarlierLines {
     }
   }
 
-  /** The node has joined a room. */
+  /** Starts storing the lines of a room that the node has joined, and fetches the missed ones if `show` was given. */
   join(room: string, memory = new RoomMemory()): void {
     const lyre = this.#lyre
     const show = this.#show
@@ -75,7 +75,7 @@ export class EarlierLines {
     for (const { uuid } of lyre.peersInGroup(room)) catchUp?.meet(uuid)
   }
 
-  /** The node has left a room, and forgets its lines. */
+  /** Forgets the lines of a room that the node has left. */
   leave(group: string): void {
     this.#rooms.get(group)?.catchUp?.close()
     this.#rooms.delete(group)

@@ -9,7 +9,7 @@ import { decodeText } from '../../terminal/text-decoding.ts'
 
 /** A larger file is not a history. */
 const FILE_BYTES_MAX = 64_000_000
-/** How many surplus lines a file may have before it is shortened. */
+/** The file may exceed HISTORY_LINES_MAX by this many lines before it is trimmed. */
 const SPARE_LINES = 100
 const PRIVATE = { mode: 0o600 }
 
@@ -80,7 +80,7 @@ export class History {
     }
   }
 
-  /** Keeps the newest lines only. Other sessions may have added some of them. */
+  /** Trims the file to its newest lines. It is read again first, because other sessions may have added lines. */
   #trim(): void {
     this.#lines = parse(readFileSync(this.#path)).lines
     this.#rewrite()

@@ -2,7 +2,7 @@
 
 import { text } from '../../../src/index.ts'
 
-/** The fields of a message. One that is too long or malformed has none. */
+/** Parses a message as a JSON object. Returns an empty object if the message is too long or malformed. */
 export function fieldsOf(
   [frame]: readonly Uint8Array[],
   bytesMax: number,

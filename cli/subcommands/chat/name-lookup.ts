@@ -22,7 +22,7 @@ export function matchPeople(context: ChatContext, line: string): ReturnType<type
   return findAddressees(line, addresseesOf(context, context.lyre.peers()))
 }
 
-/** The peer whose name a line begins with, and the rest of the line. If there is none or several, this prints a notice. */
+/** Splits a line into the peer named at its start and the remaining text. Prints an error unless exactly one peer matches. */
 export function findPerson(
   context: ChatContext,
   line: string,

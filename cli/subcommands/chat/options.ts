@@ -11,7 +11,7 @@ import {
 import type { Subcommand } from '../../shared/subcommand.ts'
 import type { ChatSettings } from './chat.ts'
 
-/** Adds the flags of `lyre chat`, and what it does. */
+/** Declares the flags and the action of `lyre chat`. */
 export function declare(subcommand: Subcommand): void {
   withGroups(withName(subcommand, 'your name (default user@host)'))
     .option('--history <file>', 'keep what you type in a file, for the next session')

@@ -15,7 +15,7 @@ const PROGRESS_MS = 10_000
 /** An offer, and where it was found. */
 interface Found {
   readonly offer: Offer
-  /** Undefined if it is private. */
+  /** Undefined for a private offer. */
   readonly group: string | undefined
 }
 
@@ -34,11 +34,11 @@ export interface ReceivedFilesOptions extends Omit<RoomOffersOptions, 'announced
 export class ReceivedFiles {
   readonly #options: ReceivedFilesOptions & RoomOffersOptions
   #lyre: Lyre
-  /** The offers of each group, and under undefined the private ones. */
+  /** The offers by group. The key `undefined` holds the private offers. */
   readonly #rooms = new Map<string | undefined, RoomOffers>()
   /** The confirmation prompt that is waiting for an answer. */
   #question: Question | undefined
-  /** The name and folder of each saved offer. A later version replaces the files there. */
+  /** The name and target folder of each saved offer. Saving a later version to the same folder replaces the files. */
   readonly #saved = new Set<string>()
   /** Offers that were saved. A plain /get skips them; `/get FILE` saves them again. */
   readonly #done = new WeakSet<Offer>()
@@ -54,7 +54,7 @@ export class ReceivedFiles {
     return this.#runningCount > 0
   }
 
-  /** Continues with a node that has started. */
+  /** Attaches to a started node, and forgets the offers seen by the previous node. */
   enter(lyre: Lyre): void {
     this.#lyre = lyre
     for (const group of this.#rooms.keys()) this.leave(group)
@@ -72,7 +72,7 @@ export class ReceivedFiles {
     }
   }
 
-  /** The person leaves a room. */
+  /** Stops watching the offers of a room that the user has left. */
   leave(group: string | undefined): void {
     this.#rooms.get(group)?.close()
     this.#rooms.delete(group)
@@ -81,7 +81,7 @@ export class ReceivedFiles {
 
   /**
    * Asks whether to save files. A second /get without arguments confirms the pending prompt.
-   * @param from a person, for their private offers. Otherwise the current group, for its offers and all private ones.
+   * @param from a peer selects that peer's private offers. A group selects the group's offers and all private ones.
    * @param typed the name of an offer, a folder, or both.
    */
   async get(from: Peer | string | undefined, typed: string): Promise<void> {
@@ -109,7 +109,7 @@ export class ReceivedFiles {
 
   async #ask(from: Peer | string | undefined, typed: string): Promise<void> {
     const { notice, nameOf } = this.#options
-    // A script sends its "yes" even if nothing is found. An empty prompt consumes it, so that it is not sent to the room.
+    // Open an empty prompt first: a script sends its "yes" even if no offer is found, and that line must not go to the room.
     this.#question = { folder: '', found: [] }
     const all = await this.#findOffers(from)
     const names = all.map(({ offer }) => offer.name)
@@ -135,7 +135,7 @@ export class ReceivedFiles {
     const folder = pathOf(wanted.folder)
     for (const one of found) notice(this.#describe(one, folder))
     this.#question = { folder, found }
-    // Point out a new folder, because a misspelt file name is taken for one.
+    // Tell the user if the folder is new, because a misspelt file name is interpreted as a folder.
     const isNew = !isPath(wanted.folder)
     const other = wanted.name === undefined ? '/get FOLDER' : `/get ${sanitize(wanted.name)} FOLDER`
     notice(
@@ -157,7 +157,7 @@ export class ReceivedFiles {
     const found: Found[] = []
     const groups = typeof from === 'string' ? [from, undefined] : [undefined]
     const rooms = groups.map((group) => ({ group, room: this.#roomOf(group) }))
-    // One wait covers the offers of all rooms.
+    // Waiting in one room is enough, because the search finds the offers of all rooms.
     await rooms[0]?.room.complete()
     for (const { group, room } of rooms) {
       for (const offer of room.list()) found.push({ offer, group })

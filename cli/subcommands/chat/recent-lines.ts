@@ -71,7 +71,7 @@ function keyOf({ uuid, text }: StoredLine): string {
   return `${uuid}${text}`
 }
 
-/** The size of a line in a message, with the longest age. */
+/** The encoded size of a line in a message, assuming the largest possible `ageMs`. */
 function bytesOf({ uuid, name, text }: StoredLine): number {
   return Buffer.byteLength(JSON.stringify({ uuid, name, text, ageMs: Number.MAX_SAFE_INTEGER })) + 1
 }

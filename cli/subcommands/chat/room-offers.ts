@@ -42,7 +42,7 @@ export class RoomOffers {
   readonly #group: string | undefined
   readonly #options: RoomOffersOptions
   readonly #offers = new Set<Offer>()
-  /** Offers that may have to be announced, and when each has arrived. */
+  /** New offers that may need announcing, with their arrival times. */
   readonly #fresh = new Map<Offer, number>()
   /** When each sender last announced an offer itself, by name. */
   readonly #announcedAt = new Recent<string, number>(OFFERS_MAX)
@@ -71,7 +71,7 @@ export class RoomOffers {
     }
   }
 
-  /** Waits for the offers that were there before this chat, and names the nodes that have not answered. */
+  /** Waits for the offers that were published before this chat started, and reports the nodes that have not answered. */
   async complete(): Promise<void> {
     if (this.#isComplete) return
     // This fails only if the node stops, and then the result is not needed.

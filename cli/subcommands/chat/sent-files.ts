@@ -10,7 +10,7 @@ import { describeOmissions } from '../files/formatting.ts'
 import { offerLine } from './room-offers.ts'
 import { pathOf, unquote } from './typed-paths.ts'
 
-/** Each offer takes one of the node's live values, which have a limit. */
+/** Limit for open offers, because each one uses a live value, and a node has a limited number of those. */
 const OFFERS_MAX = 64
 /** Limit for the name of an offer. */
 const NAME_LENGTH_MAX = 100
@@ -18,7 +18,7 @@ const NAME_LENGTH_MAX = 100
 interface Sent {
   /** A group, or a person. */
   readonly to: string | Peer
-  /** As it was typed, perhaps with wildcards. */
+  /** The path of the files. It may contain wildcards. */
   readonly path: string
   /** The name of the offer. A later offer with the same name is a new version. */
   readonly name: string
@@ -51,7 +51,7 @@ export class SentFiles {
     this.#options = options
   }
 
-  /** Continues with a node that has started. After /nick it has to offer the same files again. */
+  /** Attaches to a started node. After /nick, this publishes the open offers again on the new node. */
   enter(lyre: Lyre): void {
     this.#lyre = lyre
     const former = new Set(this.#sent)
@@ -65,7 +65,7 @@ export class SentFiles {
       if (typeof sent.to === 'string' || lyre.peer(sent.to.uuid) !== undefined) renew(sent)
     }
     lyre.on('enter', ({ peer }) => this.#offeredTo(peer.uuid).forEach(renew))
-    // After any other exit cause, the same node may reconnect.
+    // Withdraw only after a goodbye or a restart. After other exit causes, the same node may reconnect.
     lyre.on('exit', ({ peer, cause }) => {
       if (cause === 'goodbye' || cause === 'restart') this.withdrawFrom(peer.uuid)
     })
@@ -86,7 +86,7 @@ export class SentFiles {
     )
   }
 
-  /** The person leaves a room. */
+  /** Withdraws the offers to a room that the user has left. */
   leave(group: string): void {
     for (const sent of this.#sent) if (sent.to === group) this.#withdraw(sent)
   }
@@ -96,7 +96,7 @@ export class SentFiles {
     for (const sent of this.#offeredTo(uuid)) this.#withdraw(sent)
   }
 
-  /** Whether files are being read, or a person who is here has yet to save some. */
+  /** Whether files are still being read, or a connected peer has not yet saved a private offer. */
   get isBusy(): boolean {
     return [...this.#sent].some(
       ({ to, state }) =>

@@ -13,7 +13,7 @@ export interface Topic {
   readonly text: string
   /** The name of its author. */
   readonly by: string
-  /** Higher than that of the topic that it replaces. */
+  /** A new topic has a higher version than the topic that it replaces. */
   readonly version: number
 }
 

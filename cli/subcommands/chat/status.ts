@@ -8,7 +8,7 @@ const CHANNEL = 'lyre/chat/status'
 
 /** The changes that a person should see. */
 export interface StatusHandlers {
-  /** @param from undefined if it was set here. */
+  /** Called when a topic changes. @param from undefined if our own user set it. */
   topic(room: string, topic: Topic, from: Peer | undefined): void
   /** @param reason undefined if the person has come back. */
   away(peer: Peer, reason: string | undefined): void
@@ -67,7 +67,7 @@ export class ChatStatus {
     return this.#topics.get(room)
   }
 
-  /** @returns the members that are sent it. @throws UsageError if it is too long. */
+  /** Sets and sends the topic of a room. @returns the recipients. @throws UsageError if the text is too long. */
   setTopic(room: string, text: string): Peer[] {
     const topic = {
       text: oneLine(text, 'a topic'),
@@ -79,7 +79,7 @@ export class ChatStatus {
     return this.#sendTopic(room, this.#lyre.peersInGroup(room), true)
   }
 
-  /** The node has left a room, and forgets its topic. */
+  /** Forgets the topic of a room that the node has left. */
   leave(room: string): void {
     this.#topics.delete(room)
   }
@@ -106,7 +106,7 @@ export class ChatStatus {
     const known = this.#topics.get(room)
     const by = isNew ? peer.name : message.by
     const isChanged = text !== (known?.text ?? '')
-    // A new topic must win even if its author had not yet received our version, so raise its version.
+    // Raise the version of a newly set topic, so that it wins even if its author had not yet received our current version.
     const version = Math.max(message.version, isNew && isChanged ? this.#nextVersion(room) : 0)
     const topic = { text, by, version }
     if (known !== undefined && !replaces(topic, known)) return

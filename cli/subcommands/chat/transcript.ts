@@ -1,4 +1,4 @@
-// A conversation in a text file, for a person who asked for it: one line for each line on the screen, with its day and time.
+// Writes the transcript of a chat to a text file: each line on the screen, with its date and time.
 
 import { closeSync, openSync, statSync, writeSync } from 'node:fs'
 import { homedir } from 'node:os'
@@ -7,7 +7,7 @@ import { formatTime } from '../../shared/event-formatter.ts'
 import { visible } from '../../terminal/control-characters.ts'
 import { withoutStyles } from '../../terminal/text-width.ts'
 
-/** Limits what peers can write to the disk. */
+/** Size limit of a transcript, so that peers cannot fill the disk. */
 export const TRANSCRIPT_BYTES_MAX = 100_000_000
 
 /** An open transcript. Call close() at the end. */

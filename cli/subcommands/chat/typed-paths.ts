@@ -29,12 +29,12 @@ export function isPath(typed: string): boolean {
   return existsSync(expand(typed) || '.')
 }
 
-/** Whether the first word looks like `plan.pdf`, and the whole is not the name of a folder. */
+/** Whether the first word looks like a file name such as `plan.pdf`, and the whole text is not an existing folder. */
 export function isFileName(typed: string): boolean {
   return /^[^/\\]+\.[a-z]\w*(\s|$)/i.test(unquote(typed)) && !isPath(`${unquote(typed)}/`)
 }
 
-/** Splits `FILE FOLDER` after the longest of the names, because both can have spaces. Without a name, all of it is the folder. */
+/** Splits `FILE FOLDER` after the longest match in `names`, because both can contain spaces. Without a match, the text is the folder. */
 export function splitName(
   typed: string,
   names: readonly string[],

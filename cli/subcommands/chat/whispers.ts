@@ -11,26 +11,26 @@ import { privateRoom } from './private-rooms.ts'
 export interface WhispersOptions {
   readonly deliveries: Deliveries
   context(): ChatContext
-  /** Shows a message of our own, and keeps it in a room or else in the current one. */
+  /** Shows a message that we sent, and stores it in `room` (by default the current room). */
   echo(text: string, room: string | undefined): void
 }
 
 /** The person in a private room. */
 interface Partner {
-  /** Undefined if the name that was typed fits no single peer. */
+  /** Undefined if the typed name matched no peer, or several. */
   readonly uuid: string | undefined
-  /** As on the screen. */
+  /** The display name. */
   readonly name: string
 }
 
 /** The private conversations of one chat. */
 export class Whispers {
   readonly #options: WhispersOptions
-  /** By room. */
+  /** The partner in each private room. */
   readonly #partners = new Map<string, Partner>()
   #openedCount = 0
   #whisperer: string | undefined
-  /** The last peer that had whispered when the user began the current line. /reply must not go to a different one. */
+  /** The uuid of the last whisperer at the time when the user began the current line. /reply refuses to go to anybody else. */
   #meant: string | undefined
 
   constructor(options: WhispersOptions) {
@@ -43,12 +43,12 @@ export class Whispers {
     return this.roomWith(uuid)
   }
 
-  /** The person begins to type a line. */
+  /** Call it when the user starts a line. Records who a /reply in that line is meant for. */
   handleTyping(): void {
     this.#meant = this.#whisperer
   }
 
-  /** A person has come back with another node, as after /nick. */
+  /** Moves the private room and the /reply target to a person's new node, as after /nick. */
   handleReturn(formerUuid: string, peer: Peer): void {
     if (this.#whisperer === formerUuid) this.#whisperer = peer.uuid
     const room = this.roomWith(formerUuid)
@@ -85,7 +85,7 @@ export class Whispers {
     return { room, text: found?.text ?? line.slice(word.length).trim() }
   }
 
-  /** @returns the uuid of the person. */
+  /** Closes a private room. @returns the uuid of its partner. */
   close(room: string): string | undefined {
     const uuid = this.#partners.get(room)?.uuid
     this.#partners.delete(room)

@@ -25,14 +25,14 @@ export class CompanionProcesses {
     )
   }
 
-  /** Their names and process ids. */
+  /** The names and process ids of the companions. */
   get names(): string {
     return this.#children
       .map(({ pid }, index) => `${COMPANIONS[index]} (process ${pid})`)
       .join(' and ')
   }
 
-  /** Their error output. */
+  /** The error output of the companions. */
   get errors(): string {
     return this.#errors
   }

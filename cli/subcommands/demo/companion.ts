@@ -14,10 +14,10 @@ export const COMPANIONS = ['orpheus', 'sappho'] as const
 const [LEADER, SINGER] = COMPANIONS
 /** A header that marks companions. */
 const COMPANION_HEADER = 'lyre-demo'
-/** Time for the last message to be confirmed. Nodes ask for confirmations within 100 ms. */
+/** How long a companion waits before leaving, so that its last message is confirmed. Nodes ask for confirmations within 100 ms. */
 const FAREWELL_MS = 300
 
-/** Adds the flags of `lyre companion`, and what it does. */
+/** Declares the flags and the action of `lyre companion`. */
 export function declare(subcommand: Subcommand): void {
   withNetwork(withName(subcommand))
   subcommand.setAction(runCompanion)
@@ -89,7 +89,7 @@ function replyTo({ name }: Peer, message: string): string {
   return `"${message}", ${name}? ${count === 1 ? 'One word' : `${count} words`}, and all of them arrived`
 }
 
-/** Leaves after a moment, in which the goodbye is confirmed. */
+/** Leaves the group, and calls `leave` after a delay in which the last message can be confirmed. */
 function leaveSoon(lyre: Lyre, leave: () => void): void {
   lyre.leave(DEMO_GROUP)
   setTimeout(leave, FAREWELL_MS)

@@ -22,7 +22,7 @@ import { runScript } from './script.ts'
 
 const LOOPBACK = '127.0.0.1'
 
-/** Adds the flags of `lyre demo`, and what it does. */
+/** Declares the flags and the action of `lyre demo`. */
 export function declare(subcommand: Subcommand): void {
   withJson(withName(subcommand, 'your name (default guest)'))
     .option('--port <port>', 'UDP port of the beacons (default any free one)', parsePort)
@@ -40,7 +40,7 @@ Examples:
   subcommand.setAction(demonstrate)
 }
 
-/** Without a terminal, it ends with 1 if a line of the conversation did not arrive. */
+/** Runs the demo. Without a terminal, the exit code is 1 if a line of the scripted conversation did not arrive. */
 async function demonstrate(settings: NodeSettings, { signal }: ProcessIo): Promise<number> {
   const port = settings.port ?? (await findPort())
   const name = settings.name ?? 'guest'

@@ -165,7 +165,7 @@ class Script {
     this.#arrived()
   }
 
-  /** @returns why it stopped early, if it did. */
+  /** Plays all steps. @returns the reason if it had to stop early. */
   async play(): Promise<string | undefined> {
     try {
       for (const step of this.#steps) {
@@ -174,7 +174,7 @@ class Script {
       }
       return undefined
     } catch (error) {
-      // An aborted delay rejects with an error of its own.
+      // On abort, use the signal's reason, because an aborted delay rejects with a different error.
       const reason: unknown = this.#signal.aborted ? this.#signal.reason : error
       return reason instanceof Error ? reason.message : String(reason)
     }

@@ -1,4 +1,4 @@
-// `lyre allow`: gives a role of devices rights, or takes them back.
+// `lyre allow`: grants rights to a device role, or withdraws them.
 
 import { existsSync } from 'node:fs'
 import type { DeviceListing, Right } from '../../../src/libraries/devices/index.ts'
@@ -20,7 +20,7 @@ interface AllowSettings extends ListSettings, DecisionSettings {
 
 const BUILT_IN = ['everyone', 'key-only', 'tab', 'bridge']
 
-/** Adds the flags of `lyre allow`, and what it does. */
+/** Declares the flags and the action of `lyre allow`. */
 export function declare(subcommand: Subcommand): void {
   subcommand
     .argument('<role>', 'a role of devices, or everyone, tab, bridge or key-only')

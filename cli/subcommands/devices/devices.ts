@@ -1,4 +1,4 @@
-// `lyre devices`: shows the list of devices. Its subcommands begin the list, change a device, and replace owners.
+// `lyre devices`: shows the device list. Its subcommands create the list, change a device, and replace owners.
 
 import { hideSecrets, UsageError } from '../../../src/index.ts'
 import {
@@ -61,7 +61,7 @@ const STATES: Readonly<Record<keyof Spread, string>> = {
   absent: 'not here',
 }
 
-/** Adds the flags of `lyre devices`, and what it does. */
+/** Declares the flags and the action of `lyre devices`. */
 export function declare(subcommand: Subcommand): void {
   withList(subcommand).addHelpText(
     'after',

@@ -46,9 +46,9 @@ export function visitDevices(
 }
 
 /**
- * Waits for a change, and reports it.
- * @param done what has happened, as a sentence. @param reply the field of the JSON line.
- * @returns the exit code: 1 unless another device has saved the change, and all that are here have confirmed it.
+ * Waits for a change of the device list to propagate, and prints the result.
+ * @param done the success message. @param reply the value of `reply` in the JSON line.
+ * @returns the exit code: 0 if another device has saved the change and all online devices have confirmed it, otherwise 1.
  */
 export async function report(
   context: VisitHooks,

@@ -26,7 +26,7 @@ interface RecoverSettings extends ListSettings, DecisionSettings {
 
 const GATHER_MS = 10_000
 const ID_DIGITS = 8
-/** Keywords that select all changes of some kinds. */
+/** Maps each keyword of --drop and --keep to the kinds of changes that it selects. */
 const KINDS: ReadonlyMap<string, readonly LostChange['kind'][]> = new Map([
   ['none', []],
   ['grants', ['grant']],

@@ -10,7 +10,7 @@ import {
 import { type ListSettings, withList } from './flags.ts'
 import { report, visitDevices } from './list-change.ts'
 
-/** Adds the flags of `lyre revoke`, and what it does. */
+/** Declares the flags and the action of `lyre revoke`. */
 export function declare(subcommand: Subcommand): void {
   subcommand.argument('<device>', 'its name, or eight digits of its id')
   withList(withDecision(subcommand)).addHelpText(

@@ -19,7 +19,7 @@ export interface StartFailure {
   readonly message: string
   /** The error code of the operating system, such as EADDRINUSE, or an empty text. */
   readonly code: string
-  /** The process that has the port, if it is known. */
+  /** The process that is using the port, if known. */
   readonly portOwner?: string | undefined
   /** The endpoint at which `doctor` connected to that process, to find out whether it is a node or a hub. */
   readonly portOwnerAt?: string | undefined
@@ -50,7 +50,7 @@ export interface Diagnosis extends Omit<Finding, 'code'> {
 const RULES_MAX = 4
 /** The ports to recommend if the user chose none: the start of the dynamic port range. */
 const SUGGESTED = { from: 49_152, to: 49_160 }
-/** How many files a node without peers opens. */
+/** How many file descriptors a node without peers needs. */
 const OWN_FILES = 64
 /** How many sockets each peer needs. */
 const PEER_FILES = 2
@@ -111,7 +111,7 @@ function withoutProbes(node: Evidence, { failures }: Examined): Evidence {
   return { ...node, seeds: seeds.filter(isAsked), gossip: gossip && { ...gossip, hubs } }
 }
 
-/** Whether the process that has the port answered as a node or a hub. */
+/** Whether the process that is using the port answered as a node or a hub. */
 function isLyre({ portOwnerAt }: StartFailure, node: Evidence | undefined): boolean {
   const seed = node?.seeds?.find(({ endpoint }) => endpoint === portOwnerAt)
   const hub = node?.gossip?.hubs.find(({ endpoint }) => endpoint === portOwnerAt)

@@ -41,7 +41,7 @@ type DoctorSettings = NodeSettings & WaitSettings
 
 const WAIT_MS = 5_000
 const BEACON_PORT = 5_670
-/** Shorter timeouts than usual, so that it soon knows which peers it cannot reach. */
+/** Shorter timeouts than usual, so that `doctor` detects unreachable peers quickly. */
 const SHORT_TIMEOUTS: LyreOptions = {
   evasiveTimeoutMs: 2_000,
   silentTimeoutMs: 2_500,
@@ -51,7 +51,7 @@ const SHORT_TIMEOUTS: LyreOptions = {
 /** The interval at which event loop lag is sampled. */
 const TICK_MS = 100
 
-/** Adds the flags of `lyre doctor`, and what it does. */
+/** Declares the flags and the action of `lyre doctor`. */
 export function declare(subcommand: Subcommand): void {
   withWait(withName(subcommand), 'how long to listen', { ms: WAIT_MS })
   withNetwork(withJson(subcommand)).addHelpText(
@@ -72,7 +72,7 @@ Exit codes: 0: no problem, perhaps warnings; 1: a problem; 2: wrong usage.`,
   subcommand.setAction((settings: DoctorSettings, io) => doctor(settings, io))
 }
 
-/** Ends with 1 if there is a problem. Warnings do not count. */
+/** Runs `lyre doctor`. The exit code is 1 if it finds a problem; warnings do not affect it. */
 export function doctor(
   given: DoctorSettings,
   io: ProcessIo,
@@ -171,8 +171,8 @@ const ANY: ReadonlyMap<string, string> = new Map([
 ])
 
 /**
- * The options for the next attempt, or undefined if nothing more can be left out. A port in use may belong to the node that the user
- * asks about, so the next attempt connects to it.
+ * The node options for a retry without the resource that failed, or undefined if nothing more can be left out. The retry connects to a port
+ * that was in use, because the port may belong to the node that the user wants to diagnose.
  */
 function without(
   options: LyreOptions,
@@ -189,7 +189,7 @@ function without(
       return {
         ...rest,
         ...(gossipBind !== undefined && { gossipBind }),
-        // This endpoint belongs to the program that has the port. Peers would confuse the two.
+        // Do not advertise this endpoint: it belongs to the program that is using the port, and peers would confuse our node with it.
         advertise: undefined,
         seeds: [rest.seeds ?? [], portOwnerAt ?? []].flat(),
       }

@@ -1,4 +1,4 @@
-// Reads the identity in the folder of --state, so that `lyre doctor` can name that folder if it is a copy.
+// Reads the identity in the --state folder, so that `lyre doctor` can report a folder that was copied from another node.
 
 import { homedir } from 'node:os'
 import { join } from 'node:path'

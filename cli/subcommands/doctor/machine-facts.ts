@@ -57,7 +57,7 @@ export interface Facts {
   readonly year: number
 }
 
-/** A tool that takes longer is waiting for something, so it is stopped. */
+/** A tool that runs longer than this is assumed to hang, and is stopped. */
 const TOOL_TIMEOUT_MS = 3_000
 const TOOL_BYTES_MAX = 1_048_576
 /** Folders with tools that may be missing in the PATH of a user other than root. */
@@ -112,7 +112,7 @@ export async function gatherFacts(machine: Machine): Promise<Facts> {
   }
 }
 
-/** The process that has a UDP port, or undefined if it cannot be found. */
+/** The process that is bound to a UDP port, or undefined if it cannot be found. */
 export async function portOwnerOf(machine: Machine, port: number): Promise<string | undefined> {
   if (machine.platform === 'win32') {
     const table = (await machine.run('netstat', ['-ano', '-p', 'UDP'])) ?? ''
@@ -186,7 +186,7 @@ async function firewallsOf(machine: Machine): Promise<Firewall[]> {
   return rules.length > 0 ? [{ kind: 'nftables', rules }] : []
 }
 
-/** Asks the registry, because netsh answers in the language of the user. */
+/** Reads the firewall state from the registry, because the output of netsh is localized. */
 async function windowsFirewallOf({ run }: Machine): Promise<Firewall[]> {
   const policy =
     'HKLM\\SYSTEM\\CurrentControlSet\\Services\\SharedAccess\\Parameters\\FirewallPolicy'

@@ -1,4 +1,4 @@
-// The remedies of `lyre doctor` for systems other than Linux. Findings name the tools of Linux, where most nodes run.
+// Adapts the remedies of `lyre doctor` to other systems. By default they name Linux tools, because most nodes run on Linux.
 
 /** The ports that a remedy is about. */
 export interface Ports {
@@ -88,7 +88,7 @@ export function remedyOn(
   }
 }
 
-/** How to open the ports in the firewall that belongs to a system. */
+/** Instructions for opening the ports in a platform's built-in firewall. */
 export function allowOn(platform: NodeJS.Platform, ports: Ports): string {
   return toolsOf(platform).allow(ports)
 }

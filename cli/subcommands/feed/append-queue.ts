@@ -1,5 +1,5 @@
-// Queues concurrent `lyre feed append` processes that share one state folder. A process that is only waiting for readers yields to the next
-// one, which then delivers the entries of both.
+// Queues concurrent `lyre feed append` processes that share one state folder. A process that is only waiting for readers hands the folder
+// to the next process, which then delivers the entries of both.
 
 import { createHash } from 'node:crypto'
 import { formatDuration } from '../../shared/flags.ts'
@@ -7,10 +7,10 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import { pause, type Visit } from '../../shared/subcommand-runner.ts'
 import { type FeedSettings, isFolderInUse, visitFeeds } from './settings.ts'
 
-/** How long another process may hold the folder, in addition to the time for which it waits for readers. */
+/** How long to wait for another process to release the state folder, on top of the time that it spends waiting for readers. */
 const FOLDER_WAIT_MS = 30_000
 const RETRY_MS = 250
-/** How often to check for a waiting process. It is also the minimum time to find readers before yielding. */
+/** How often to check whether another process is waiting for the folder. Also the minimum time to find readers before handing it over. */
 const POLL_MS = 500
 
 /** Like visitFeeds(), but retries while another process initializes a new folder, during which no node can be created. */
@@ -36,9 +36,9 @@ export async function visitWhenFree(
 }
 
 /**
- * Starts the node as soon as its folder is free. The timeout restarts whenever another process gets the folder, so the queue can have any
+ * Starts the node as soon as its state folder is free. The timeout restarts whenever the folder changes hands, so the queue can have any
  * length.
- * @param waitMs how long this process would wait for readers. Concurrent ones mostly have the same flags.
+ * @param waitMs how long this process would wait for readers. The other processes are assumed to wait about as long.
  */
 export async function startWhenFree(visit: Visit, feed: string, waitMs: number): Promise<void> {
   const { lyre, network, signal, warn } = visit

@@ -37,12 +37,12 @@ interface AppendSettings extends FeedSettings {
 type Append = (line: string) => Promise<void>
 
 const WAIT_MS = 5_000
-/** A reader saves its position every few seconds, and only then confirms entries without --peer. */
+/** The default wait with --confirm. Readers confirm entries without --peer only when they save their position, every few seconds. */
 const CONFIRM_MS = 15_000
 /** The largest entry. */
 const LINE_BYTES_MAX = 262_144
 
-/** Adds the flags of `lyre feed append`, and what it does. */
+/** Declares the flags and the action of `lyre feed append`. */
 export function declareAppend(subcommand: Subcommand): void {
   subcommand
     .argument('<feed>', 'the name of the feed')
@@ -249,7 +249,7 @@ async function handOver(
   const signal = AbortSignal.any([visit.signal, leaving.signal])
   const endWatch = isInMemory ? undefined : onQueue(visit, feed.name, () => leaving.abort())
   try {
-    // find() waits until all nodes have answered the beacon, so that the first reader does not end the command early.
+    // Also wait in find() until all nodes have answered the beacon, so that the fastest reader does not end the command early.
     await Promise.all([
       feed.fetched({ signal, timeoutMs }),
       find(lyre, { network, timeoutMs, signal, poll: () => lyre.peers()[0] }).catch(() => {}),

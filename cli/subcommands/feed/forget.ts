@@ -28,7 +28,7 @@ type ForgetSettings = NodeSettings & MinimumWaitSettings
 const CONFIRM_MS = 4_000
 const POLL_MS = 100
 
-/** Adds the flags of `lyre feed forget`, and what it does. */
+/** Declares the flags and the action of `lyre feed forget`. */
 export function declareForget(subcommand: Subcommand): void {
   subcommand
     .argument('<feed>', 'the name of the feed')
@@ -63,7 +63,7 @@ async function forget(
     )
   } catch (error) {
     if (!isFolderInUse(error)) throw error
-    // The node that holds the folder is running, so reach it as a peer instead.
+    // A running node holds the state folder, so retry without the folder and reach that node as a peer.
     const { state: _, remember: __, ...rest } = settings
     return await forget(rest, io, name, word)
   }

@@ -8,7 +8,7 @@ import { sanitize } from '../../terminal/control-characters.ts'
 import { formatSize } from '../../terminal/transfer-progress.ts'
 import { type FeedSettings, feedOptions, visitFeeds, withStore } from './settings.ts'
 
-/** Adds the flags of `lyre feed keep`, and what it does. */
+/** Declares the flags and the action of `lyre feed keep`. */
 export function declareKeep(subcommand: Subcommand): void {
   subcommand.argument('<feed...>', 'the names of the feeds')
   withStore(subcommand, []).addHelpText(

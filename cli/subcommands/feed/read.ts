@@ -37,7 +37,7 @@ const CAUSES: Readonly<Record<FeedGap['cause'], string>> = {
   damage: 'its disk has lost them',
 }
 
-/** Adds the flags of `lyre feed read`, and what it does. */
+/** Declares the flags and the action of `lyre feed read`. */
 export function declareRead(subcommand: Subcommand): void {
   subcommand.argument('<feed>', 'the name of the feed')
   withStore(subcommand, [
@@ -104,9 +104,9 @@ function read(settings: ReadSettings, io: ProcessIo, name: string): Promise<numb
 }
 
 /**
- * Resolves when the operating system has accepted the text.
- * @param signal is also aborted when the output fails.
- * @throws its reason.
+ * Writes text, and resolves when the operating system has accepted it.
+ * @param signal must also abort when the output fails.
+ * @throws the signal's reason.
  */
 function write(output: Writable, text: string, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -126,7 +126,7 @@ function jsonOf(feed: string, { id, writer, to, writtenAt, ageMs, value }: FeedE
   return formatLine({ event: 'entry', time: Date.now(), ...entry })
 }
 
-/** An entry is printed only once, so nothing of its value is cut or left out. */
+/** Formats an entry with its full value. Nothing is truncated, because each entry is printed only once. */
 function lineOf({ writtenAt, writer, value }: FeedEntry): string {
   const isPlain = typeof value === 'string' && !/[\n\r]/.test(value)
   const shown = isPlain ? `${value}\n` : `${JSON.stringify(valueToJson(value))}\n`

@@ -38,7 +38,7 @@ export interface FeedSettings extends NodeSettings {
 /** A flag, what it does, and its parser if it takes a value. */
 export type FeedFlag = readonly [flags: string, what: string, parse?: (text: string) => unknown]
 
-/** For the subcommands that are not always keepers. */
+/** The --keeper flag, for subcommands in which storing copies is optional. */
 export const KEEPER_FLAG: FeedFlag = ['--keeper', 'also store copies for absent readers']
 
 const BYTES_MIN = 65_536
@@ -84,7 +84,7 @@ function withFeedFlags(command: Command, flags: readonly FeedFlag[]): Command {
   return command
 }
 
-/** Adds the flags of a subcommand that opens a feed, after its own. */
+/** Adds the subcommand's `own` flags, and then those shared by all subcommands that open a feed. */
 export function withStore(command: Command, own: readonly FeedFlag[]): Command {
   withFeedFlags(command, [...own, ...STORE_FLAGS])
   return withNetwork(withMetrics(withJson(withName(command, USER_NAME))))
@@ -132,7 +132,7 @@ export function isForbidden(lyre: Lyre): boolean {
   return lyre.problems().some(({ code, subject }) => code === 'forbidden' && subject === own)
 }
 
-/** Whether an error says that another process has the state folder. */
+/** Whether an error means that another process is using the state folder. */
 export function isFolderInUse(error: unknown): error is UsageError {
   return error instanceof UsageError && error.message.includes(' is in use by ')
 }

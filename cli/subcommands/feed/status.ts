@@ -32,7 +32,7 @@ type StatusSettings = NodeSettings & PeerFilterSettings & MinimumWaitSettings
 const CELL_LENGTH_MAX = 60
 const HEADS = ['FEED', 'NODE', 'ROLES', 'ENTRIES', 'SIZE', 'READER', 'BACKLOG']
 
-/** Adds the flags of `lyre feed status`, and what it does. */
+/** Declares the flags and the action of `lyre feed status`. */
 export function declareStatus(subcommand: Subcommand): void {
   subcommand.argument('[feed]', 'show only this feed')
   withMinimumWait(withPeerFilter(subcommand, 'feeds and backlogs of'))

@@ -16,7 +16,7 @@ import type { Fetches, FetchSettings } from './fetch-progress.ts'
 import { runTrial } from './trial-command.ts'
 
 const TRIAL_MS = 60_000
-/** No timeout here: runTrial() has its own, so that it can report the output of a command that hangs. */
+/** Disables the library's trial timeout. runTrial() has its own, so that it can report the output of a command that hangs. */
 const NO_LIMIT_MS = 2 ** 31 - 1
 
 interface AtomicOptions extends Pick<ProcessIo, 'variables'>, Pick<UpdateOptions, 'accept'> {
@@ -35,7 +35,7 @@ export class AtomicUpdates {
   /** The offers whose last version has failed. */
   readonly #failed = new Set<string>()
 
-  /** @throws UsageError if there is a command, and the network is not sealed. */
+  /** @throws UsageError if --then or --check is given in a network that is not sealed. */
   constructor(visit: Visit, fetches: Fetches, options: AtomicOptions) {
     const { settings, group, names, accept, variables } = options
     const { to = '', overwrite, max, then, check, probation } = settings

@@ -23,7 +23,7 @@ import { showReading } from './read-progress.ts'
 import { RolloutReport } from './rollout-report.ts'
 
 const BATCH_MAX = 64
-/** After this time without a machine, the user learns what the command waits for. */
+/** If no machine has appeared after this time, the command prints what it is waiting for. */
 const SILENCE_MS = 5_000
 
 /** The flags of `lyre deploy`. */
@@ -35,7 +35,7 @@ interface DeploySettings extends NodeSettings {
   readonly exclude?: readonly string[]
   readonly data?: readonly string[]
   readonly notData?: readonly string[]
-  /** Undefined: the machines decide. */
+  /** Whether to send the application's packages too. If undefined, they are sent when a machine asks for them. */
   readonly packages?: boolean
   readonly withoutPackages?: boolean
   readonly expect?: readonly string[]
@@ -46,7 +46,7 @@ interface DeploySettings extends NodeSettings {
   readonly wait?: number
 }
 
-/** Adds the flags of `lyre deploy`, and what it does. */
+/** Declares the flags and the action of `lyre deploy`. */
 export function declare(subcommand: Subcommand): void {
   subcommand
     .argument('[folder...]', 'the folder of the application')

@@ -19,23 +19,23 @@ export interface FetchSettings extends NodeSettings, WaitSettings {
   readonly list?: true
   /** Name or uuid of a publisher. */
   readonly peer?: string
-  /** The same, if it was given as --from. */
+  /** --from, an alias of --peer. */
   readonly from?: string
-  /** Go on until a signal arrives. */
+  /** Keep fetching until a signal arrives. */
   readonly watch?: true
   readonly overwrite?: true
   readonly delete?: true
-  /** All or nothing. */
+  /** Install each version completely or not at all. */
   readonly atomic?: true
-  /** The command that tries a version. */
+  /** The shell command that tests a new version. */
   readonly then?: string
   /** The command that says whether the version still works. */
   readonly check?: string
-  /** How long that has to succeed, in milliseconds. */
+  /** How long the `check` command has to keep succeeding, in milliseconds. */
   readonly probation?: number
   /** How long each command may take, in milliseconds. */
   readonly trial?: number
-  /** Ask deploys for the packages of the application. */
+  /** Ask `lyre deploy` to also send the application's packages. */
   readonly packages?: true
   /** The most bytes that an offer may take. */
   readonly max?: number
@@ -43,7 +43,7 @@ export interface FetchSettings extends NodeSettings, WaitSettings {
 
 /** The interval of progress bar updates and of JSON progress events. */
 const TICK_MS = 1_000
-/** After this time without a piece, the user learns why nothing happens. */
+/** If no data arrives for this long, the command prints why the fetch is stalled. */
 const WAITING_MS = 10_000
 /** How many fetches may wait for a holder to return. Bounded, because peers can create any number of offers. */
 const ORPHANS_MAX = 64
@@ -57,9 +57,9 @@ interface RunningFetch {
   progress: FetchProgress
   /** When the last piece came. */
   movedAt: number
-  /** The reason for this pause that was last printed. */
+  /** The last printed reason for the current stall. */
   reported: 'full' | 'waiting' | undefined
-  /** Whether its update waits for disk space, before or after the pieces come. */
+  /** Whether the atomic update of this offer is waiting for disk space, before or after the transfer. */
   needsSpace?: boolean
 }
 
@@ -80,7 +80,7 @@ export class Fetches {
     this.#settings = settings
     this.#to = to
     this.#progress = new ProgressBar(visit.network)
-    // AbortSignal.any() would leave something in the signal for each fetch.
+    // Forward the abort with one listener, because AbortSignal.any() would leak memory in the signal for each fetch.
     visit.signal.addEventListener('abort', () => {
       for (const { giveUp } of this.#running.values()) giveUp.abort(visit.signal.reason)
     })
@@ -98,13 +98,13 @@ export class Fetches {
     this.#pending.add(pending)
   }
 
-  /** @returns whether all of them succeeded. */
+  /** Waits for all fetches. @returns whether all succeeded. */
   async done(): Promise<boolean> {
     for (const pending of this.#pending) await pending
     return !this.#hasFailed
   }
 
-  /** Shows a fetch from now on. @returns the signal that ends it. */
+  /** Starts showing the progress of a fetch. @returns the signal that aborts the fetch. */
   begin(offer: Offer): AbortSignal {
     const { signal, network } = this.#visit
     const { name, bytes: total } = offer
@@ -134,7 +134,7 @@ export class Fetches {
     if (running !== undefined) running.needsSpace = true
   }
 
-  /** Stops showing a fetch, and names what its publisher has left out. */
+  /** Stops showing the progress of a fetch, and lists the entries that its publisher omitted. */
   end(offer: Offer): void {
     const { print, printJson, warn, signal } = this.#visit
     const running = this.#running.get(offer)

@@ -30,7 +30,7 @@ import { Fetches, type FetchSettings } from './fetch-progress.ts'
 const WAIT_MS = 10_000
 const POLL_MS = 50
 
-/** Adds the flags of `lyre fetch`, and what it does. */
+/** Declares the flags and the action of `lyre fetch`. */
 export function declare(subcommand: Subcommand): void {
   subcommand
     .argument('[name...]', 'only offers with these names')
@@ -149,7 +149,7 @@ function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[])
       const missing = await publishersAmong(visit, members)
       const isDoubtful = missing.length > 0 || (found.length > 0 && synced.missing.length === 0)
       if (!synced.isComplete && isDoubtful) warn(describeMissing({ isComplete: false, missing }))
-      // A trial that was interrupted is repeated also if no peer is there.
+      // Wait for the work even if no offer was found, because an interrupted trial is repeated even without a peer.
       if (found.length === 0) await work.done()
       signal.throwIfAborted()
       const refusal = lyre.problems().findLast(({ code }) => code === 'forbidden')
@@ -175,7 +175,7 @@ function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[])
   })
 }
 
-/** The missing members that may have an offer. `lyre watch`, for example, is in each group and has none. */
+/** The silent members that may be publishers. Others can be ignored: `lyre watch`, for example, joins every group but offers nothing. */
 async function publishersAmong({ lyre, signal }: Visit, members: readonly Peer[]): Promise<Peer[]> {
   if (members.length === 0) return []
   const { missing } = await findOffers(lyre, { signal })

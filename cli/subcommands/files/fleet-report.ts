@@ -78,7 +78,7 @@ export class FleetReport {
       this.#id = id
       this.#reported.clear()
     }
-    // A clone (a peer with our stable id) is no conflict, because one of the two soon moves to another series.
+    // Do not report a rival with our own stable id (a clone), because one of the two nodes soon switches to another series.
     const isClone = lyre.stableId !== undefined && rival?.headers['X-LYRE-ID'] === lyre.stableId
     if (rival !== undefined && rival.uuid !== this.#rival && !isClone) {
       const who = sanitize(rival.name)
@@ -131,7 +131,7 @@ function stateOf({ state, progress, isHere, isDiskFull }: FleetMember): string {
   return `${text}${isDiskFull ? ', its disk is full' : ''}${isHere ? '' : ', has left'}`
 }
 
-/** The entries that the reason does not name already. */
+/** A line for each failed entry that the failure's `reason` does not already mention. */
 function entriesOf({ reason: reported, entries, more }: FleetFailure): string[] {
   const unnamed = entries.filter(
     ({ name, reason }) => !reported.includes(name) || !reported.includes(reason),

@@ -6,7 +6,7 @@ import { sanitize } from '../../terminal/control-characters.ts'
 
 const LINES_MAX = 8
 const LINE_LENGTH_MAX = 240
-/** The failure of a version and that of its rollback have to fit into one answer of a machine. */
+/** Length limit for the extract. Two of them, for a failed version and its failed rollback, have to fit into one reply of a machine. */
 const LENGTH_MAX = 700
 const SEPARATOR = ' | '
 /** Matches blank lines and Node.js stack frames, which would crowd out the error message. */

@@ -1,4 +1,4 @@
-// Shows how far `lyre share` and `lyre deploy` have read their files. For large ones this takes a while.
+// Shows the progress of `lyre share` and `lyre deploy` in reading their files, which takes a while for large files.
 
 import type { ReadProgress } from '../../../src/libraries/files/index.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'

@@ -91,7 +91,7 @@ export class RolloutReport {
     })
   }
 
-  /** A signal has ended the command. */
+  /** Prints the final report after a signal has interrupted the rollout. */
   interrupt(): void {
     if (this.#last === undefined) return
     this.end(this.#last, false)

@@ -55,7 +55,7 @@ export function goalStatusOf(fleet: readonly FleetMember[], goal: Goal): GoalSta
   }
 }
 
-/** Clones have one name, and all have to be done. An earlier Lyre that restarts leaves a member behind, which does not count. */
+/** The members that match a name, including clones. Skips the stale members that older Lyre versions leave behind when they restart. */
 function membersCalled(name: string, fleet: readonly FleetMember[]): FleetMember[] {
   const all = fleet.filter(({ peer }) => matchesPeer(peer, name))
   const current = all.filter(

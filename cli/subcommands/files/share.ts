@@ -42,7 +42,7 @@ interface ShareSettings extends NodeSettings, Goal {
   readonly as?: string
 }
 
-/** Adds the flags of `lyre share`, and what it does. */
+/** Declares the flags and the action of `lyre share`. */
 export function declare(subcommand: Subcommand): void {
   subcommand
     .argument('<file...>', 'files and folders; * and ? work in every shell')
@@ -135,8 +135,8 @@ async function syncDeviceList({ lyre, signal }: Visit): Promise<void> {
 }
 
 /**
- * Reports changes until the goal is reached or lost, or a signal arrives.
- * @returns the fleet of that moment, which the next event may change, and whether the time limit has ended it.
+ * Reports changes until the goal is reached or unreachable, or a signal arrives.
+ * @returns a snapshot of the fleet at that moment, and whether the time limit ran out.
  */
 function follow(
   { lyre, network, signal }: Visit,

@@ -21,7 +21,7 @@ export class VolatileMachines {
     })
   }
 
-  /** The names of these machines, by the texts of their problems. */
+  /** Groups the names of the volatile machines among `machines` by the text of their problem. */
   among(machines: readonly RolloutMachine[]): Map<string, string[]> {
     const names = new Map<string, string[]>()
     for (const { peer } of machines) {

@@ -1,4 +1,4 @@
-// Decides how a machine gets into the network: it has the keys already, gets the network key, or is admitted as a device.
+// Decides how a machine joins the network: it keeps its existing keys, receives the network key, or is admitted as a device.
 
 import { readFileSync } from 'node:fs'
 import {
@@ -19,7 +19,7 @@ import { KEYS, NETWORK_KEY } from './machine/machine.ts'
 import type { Settings } from './settings.ts'
 import type { Target } from './ssh.ts'
 
-/** What this computer knows of its network. */
+/** The network key and the device list, as known to the computer that runs `lyre install`. */
 export interface Membership {
   readonly key: NetworkKey | undefined
   /** Undefined in a network with one shared key. */
@@ -30,9 +30,9 @@ export interface Membership {
 export interface Admission {
   /** The description of the step that is printed. */
   readonly what: string
-  /** The name that the list of devices has for it. */
+  /** The machine's name in the device list. */
   readonly name?: string
-  /** Whether it takes the place of another device with that name. */
+  /** Whether the machine replaces another device with the same name. */
   readonly isReplacement?: boolean
   perform?(target: Target, settings: Settings, signal: AbortSignal): Promise<void>
 }
@@ -50,7 +50,7 @@ export async function readMembership(flags: InstallFlags, io: ProcessIo): Promis
   if (given !== undefined) {
     await visit(networkFlags(flags), io, async ({ lyre, signal }) => {
       if (!hasDevices(lyre)) return 0
-      // Another owner may have given a name, or revoked a key.
+      // Sync the device list first, because another owner may have assigned a name or revoked a key.
       if (!local && !flags.dryRun) await lyre.start({ signal }).then(() => lyre.synced({ signal }))
       listed = devices(lyre).list().devices
       return 0
@@ -66,13 +66,13 @@ export async function readMembership(flags: InstallFlags, io: ProcessIo): Promis
   return { key, devices: listed }
 }
 
-/** The flags for a node of this command, which does not join the group of the machines. */
+/** The flags for this command's own node. --group is removed, because it applies only to the installed machines. */
 export function networkFlags(flags: InstallFlags): Omit<InstallFlags, 'group'> {
   const { group: _, ...others } = flags
   return others
 }
 
-/** @param name that of the machine, unless it is a device already. @throws Error if it cannot get in. */
+/** Plans how a machine joins the network. @param name its name, unless it is already a listed device. @throws Error if it cannot join. */
 export function planAdmission(
   flags: InstallFlags,
   membership: Membership,
@@ -89,7 +89,7 @@ export function planAdmission(
       `there is no ${NETWORK_KEY}: name the network key with --key, or give an image an --invitation`,
     )
   }
-  // The text of a rotated key also has the former one.
+  // Search the whole key text, because after a rotation it also contains the former key.
   const isOfOtherNetwork = network !== undefined && !key.format().includes(network)
   if (isOfOtherNetwork && !flags.replace) {
     throw new Error(`${NETWORK_KEY} is the key of another network: --replace replaces it`)

@@ -1,4 +1,4 @@
-// The application with its packages, as this computer reads it and sends it.
+// Finds the application's main file, and uploads the application with its packages to a machine.
 
 import { createReadStream, existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -13,12 +13,12 @@ const MAIN_FILES = ['main', 'index'].flatMap((name) =>
 /** The payload size of one call, which the target machine has to hold in memory. */
 const CALL_BYTES = 2 ** 20
 
-/** The file that runs unless a flag names one. */
+/** Finds the default main file. The result is empty if there is none. */
 export function findMain(folder: string): string[] {
   return MAIN_FILES.filter((name) => existsSync(join(folder, name))).slice(0, 1)
 }
 
-/** @throws Error if the file of a program is not in the version. */
+/** @throws Error if a program's main file is not among the `entries` to upload. */
 export function checkPrograms(
   folder: string,
   entries: readonly VersionEntry[],
@@ -34,7 +34,7 @@ export function checkPrograms(
   }
 }
 
-/** @throws Error if a file has changed since it was listed. */
+/** Uploads the entries to the target machine. @throws Error if a file has changed since it was listed. */
 export async function send(
   target: Target,
   entries: readonly VersionEntry[],

@@ -1,4 +1,5 @@
-// The script that the shell of a machine gets over ssh. It finds Node.js, becomes root, and starts the copy of Lyre that follows.
+// The bootstrap script that is piped to a machine's shell over ssh. It finds Node.js, becomes root, and runs the copy of Lyre that is sent
+// after the script.
 
 import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
@@ -12,7 +13,7 @@ export const PASSWORD_PROMPT = `${PREFIX}password`
 const NO_NODE =
   'found no Node.js 20.19 or newer. On Debian 13, run there: sudo apt-get update && sudo apt-get install --no-install-recommends nodejs. On Debian 12, use the packages of NodeSource or the official build'
 const NO_SUDO = 'the user is not root, and there is no sudo: install sudo, or connect as root@HOST'
-/** The system's Node.js comes first, because it gets security updates. A shell without a terminal does not load nvm. */
+/** Where to find Node.js: first the system copy, which gets security updates. nvm is listed, as non-interactive shells do not load it. */
 const PLACES = [
   '/usr/local/bin/node',
   '/usr/bin/node',
@@ -30,10 +31,10 @@ const PLACES = [
   '"$HOME"/*/bin/node',
   '/opt/lyre/.install/*/current/node',
 ]
-/** Prints the real path, if the version is new enough. */
+/** A Node.js script that prints the real path of Node.js, or fails if its version is too old. */
 const PROBE =
   'var v = process.versions.node.split("."); if (v[0] * 1000 + +v[1] < 20019) process.exit(1); console.log(process.execPath)'
-/** Unpacks Lyre into a temporary folder, and runs it. Its arguments are the size of the pack, and the name of the application. */
+/** A Node.js script that unpacks Lyre into a temporary folder and runs it. Arguments: the size of the pack, and the application's name. */
 const UNPACK = `
   const [, size, app] = process.argv, chunks = []; let left = +size;
   process.stdin.on("data", function take(chunk) {
@@ -55,7 +56,8 @@ export function packLyre(folder: string): Uint8Array {
 }
 
 /**
- * The braces make the shell read all of it first. Nothing else may be sent before the first reply, because the shell would read that too.
+ * Builds the bootstrap script. It is wrapped in braces, so that the shell reads all of it before running any. Send nothing else until the
+ * first reply, because the shell would consume that too.
  */
 export function bootstrapOf(app: string, pack: Uint8Array): string {
   const fail = (error: string): string =>

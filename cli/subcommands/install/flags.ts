@@ -25,7 +25,7 @@ import {
 export interface InstallFlags extends Omit<NodeSettings, 'group'>, DescriptionSettings {
   readonly app?: string
   readonly main?: readonly string[]
-  /** A list for each use of the flag. */
+  /** One list of programs for each --program. */
   readonly program?: readonly (readonly Program[])[]
   readonly env?: readonly Variable[]
   readonly exclude?: readonly string[]

@@ -7,12 +7,12 @@ import { isNameless, isVisitor } from '../../shared/visitor-headers.ts'
 
 /** How the network sees a machine. */
 export interface Health {
-  /** Why it is not ok. */
+  /** The reasons why the machine is unhealthy. */
   readonly faults: readonly string[]
   readonly warnings: readonly string[]
 }
 
-/** A healthy program has these problems while its peers on other machines are not installed yet. */
+/** The problems that even a healthy program reports while its peers on other machines are not installed yet. */
 const ABOUT_OTHERS = [
   'no-majority',
   'no-leader',
@@ -66,7 +66,7 @@ export async function awaitHealth(
   return check()
 }
 
-/** A warning if these machines run different versions. A new machine takes the last deploy from those that are not installed yet. */
+/** A warning if the named machines run different versions. A new machine may fetch the last deploy from machines not yet installed. */
 export function describeSplit(
   all: readonly Pick<PeerStatus, 'peer' | 'version'>[],
   names: ReadonlySet<string>,

@@ -21,7 +21,7 @@ import { Passwords } from './sudo-passwords.ts'
 
 const HERE = 'this machine'
 
-/** Adds the flags of `lyre install`, and what it does. */
+/** Declares the flags and the action of `lyre install`. */
 export function declare(subcommand: Subcommand): void {
   withInstallFlags(subcommand)
   subcommand.addHelpText(
@@ -70,7 +70,7 @@ async function run(flags: InstallFlags, io: ProcessIo, given: readonly string[])
     }
     const results = new Map<string, Result>()
     try {
-      // One after the other, because ssh and sudo may ask questions, and a fleet should not restart all at once.
+      // Install the hosts sequentially, because ssh and sudo may prompt, and a fleet should not restart all at once.
       for (const host of flags.local ? [HERE] : hosts) {
         try {
           const result = await setUp(host)

@@ -7,7 +7,7 @@ import { UsageError } from '../../../src/index.ts'
 
 const NEEDED = /\.([cm]?js|json)$/
 
-/** The folder of the package. @param file that of the command. @throws UsageError if it is a bundle. */
+/** The folder of Lyre's npm package. @param file the entry file of `lyre`. @throws UsageError if that file is a bundle. */
 export function packageOf(file: string): string {
   const real = realpathSync(file)
   const suffix = sep + join('dist', 'src', 'cli', 'main.js')
@@ -17,7 +17,7 @@ export function packageOf(file: string): string {
   )
 }
 
-/** From the name of each file in the copy, with `/`, to its path. @param top the only subfolder that the package needs. */
+/** Maps the relative name of each file to copy (with `/` as separator) to its source path. @param top the only subfolder to include. */
 export function ownFiles(folder: string, top = 'dist'): Map<string, string> {
   const manifest = join(folder, 'package.json')
   const names = readdirSync(join(folder, top), { recursive: true, encoding: 'utf8' })

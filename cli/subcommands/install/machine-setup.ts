@@ -24,7 +24,7 @@ export interface Setup {
   readonly folder: string
   readonly flags: InstallFlags
   readonly io: ProcessIo
-  /** The names that the machines before this one have taken. */
+  /** The names already taken by earlier machines of this run. */
   readonly names: Set<string>
   print(line: string): void
   warn(line: string): void
@@ -41,7 +41,7 @@ const WAIT_MS = 60_000
 const REPLACEMENT_MS = 5_000
 const ALLOW_VOLATILE = TEXT_OPTIONS.allowVolatile.variable
 
-/** @throws Error with the cause. Its further lines are details. */
+/** Installs one machine. @throws Error whose first line is the cause, followed by details. */
 export async function install(setup: Setup, membership: Membership): Promise<Result> {
   const { target, app, folder, flags, io, names, print, warn } = setup
   const { signal } = io
@@ -95,7 +95,7 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   return { state: 'ok', name, group }
 }
 
-/** @throws as install() */
+/** Removes the installation from one machine. @throws Error like install(). */
 export async function remove(setup: Setup): Promise<Result> {
   const { target, app, flags, print } = setup
   const { units } = await inspect(setup)
@@ -117,7 +117,7 @@ async function inspect({ target, flags }: Setup): Promise<Findings> {
   const isMeant = merge(settings, changesOf(flags)).variables.some(
     ([name, value]) => name === ALLOW_VOLATILE && readSwitch(value),
   )
-  // An image may well be built in memory.
+  // Accept a volatile disk if the system is not booted, because images may be built in memory.
   if (!isBooted || whyVolatile === undefined || isMeant) return findings
   const advice = [
     'On Raspberry Pi OS, run sudo raspi-config nonint disable_overlayfs there, reboot, and run this command again.',
@@ -136,7 +136,7 @@ function changesOf({
   port,
   allowVolatile,
 }: InstallFlags): Changes {
-  // Nodes with different ports do not find each other.
+  // Pass --port on to the services, because nodes with different ports do not find each other.
   const ports = port === undefined ? [] : [['LYRE_PORT', String(port)] as const]
 
   const allowed = allowVolatile ? [[ALLOW_VOLATILE, '1'] as const] : []
@@ -183,7 +183,7 @@ async function verify(
 ): Promise<void> {
   const addresses = await target.settle()
   const variables = new Map(settings.variables)
-  // On the machine itself, the node has to look where the services are.
+  // With --local, use the services' own key, port and interface, so that our node finds them.
   const own = flags.local && {
     key: NETWORK_KEY,
     ...(variables.has('LYRE_PORT') && { port: Number(variables.get('LYRE_PORT')) }),

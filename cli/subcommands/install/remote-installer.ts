@@ -20,7 +20,7 @@ export interface Reply {
   readonly error?: string
 }
 
-/** Adds the argument of `lyre installer`, and what it does. */
+/** Declares the argument and the action of `lyre installer`. */
 export function declare(subcommand: Subcommand): void {
   subcommand.argument('<app>').setAction(serve)
 }

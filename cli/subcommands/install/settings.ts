@@ -1,10 +1,10 @@
-// What a machine remembers of its installation, and how the flags of a later run change that.
+// The saved settings of an installation, and how the flags of a later run are merged into them.
 
 import { UsageError } from '../../../src/index.ts'
 
 /** One service of an application. */
 export interface Program {
-  /** Empty for the only program of an application that names none. */
+  /** Empty if the application has a single, unnamed program. */
   readonly name: string
   /** Its file and arguments. Default: the main file, with the name as its last argument. */
   readonly command?: readonly string[]
@@ -25,17 +25,17 @@ export interface Settings {
 
 export type Variable = readonly [name: string, value: string]
 
-/** The settings that flags name. An empty value removes a variable. */
+/** The settings that were given as flags. A variable with an empty value is removed. */
 export type Changes = { readonly [Key in keyof Settings]?: Settings[Key] | undefined }
 
 export const DEFAULT_GROUP = 'FLEET'
-/** Such a name needs no escapes in a path, a shell or the name of a unit. */
+/** Matches names that need no escaping in a path, a shell or a unit name. */
 export const PLAIN_NAME = /^[A-Za-z\d][\w.-]{0,62}$/
 export const PLAIN_NAME_RULE = 'up to 63 letters, digits and _.-, with a letter or digit first'
-/** The units set these, and another value would open the network or let two nodes share a folder. */
+/** Variables that users must not set: the units define them, and other values could unseal the network or make two nodes share a folder. */
 const RESERVED = ['LYRE_KEY_FILE', 'LYRE_DEVICE_KEY', 'LYRE_OPEN', 'LYRE_STATE']
 
-/** @param layers later ones win, and variables add up. */
+/** Merges layers of settings. Later layers win, and variables are merged by name. */
 export function merge(...layers: readonly Changes[]): Settings {
   const last = <Key extends keyof Settings>(key: Key): Changes[Key] =>
     layers.findLast((layer) => layer[key] !== undefined)?.[key]
@@ -57,7 +57,7 @@ export function commandOf({ name, command }: Program, { main }: Settings): reado
   return command ?? (name === '' || main.length === 0 ? main : [...main, name])
 }
 
-/** Reads `NAME=FILE ARGUMENTS`, or names between commas. @throws UsageError */
+/** Parses --program: either `NAME=FILE ARGUMENTS`, or comma-separated names. @throws UsageError */
 export function parsePrograms(text: string): Program[] {
   const [, name, command] = /^([^=]*)=(.*)$/s.exec(text) ?? []
   const programs =
@@ -83,7 +83,7 @@ export function parseVariable(text: string): Variable {
   return [name, value]
 }
 
-/** A line break would begin another setting in a unit. @throws UsageError */
+/** Rejects control characters, because a line break would start another setting in a unit file. @throws UsageError */
 export function parseLine(text: string): string {
   if (!/\p{Cc}/u.test(text)) return text
   throw new UsageError('It must not have line breaks or other control characters.')

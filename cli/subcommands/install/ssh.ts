@@ -12,13 +12,13 @@ export type Target = Pick<Installer, keyof Installer>
 
 interface SshOptions extends Pick<ProcessIo, 'variables' | 'signal'> {
   readonly app: string
-  /** From packLyre(). */
+  /** Lyre's own files, as packed by packLyre(). */
   readonly pack: Uint8Array
   /** @param attempt 1, and one more after each wrong password. */
   readonly askPassword: (attempt: number) => Promise<string>
 }
 
-/** Without these, ssh waits for hours for a machine that has lost its power. */
+/** Keep-alive options. Without them, ssh waits for hours for a machine that has lost power. */
 const KEEP_ALIVE = ['-o', 'ServerAliveInterval=10', '-o', 'ServerAliveCountMax=6']
 const ERROR_LINES_MAX = 20
 

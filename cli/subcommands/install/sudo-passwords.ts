@@ -1,4 +1,4 @@
-// Asks for the password of sudo. The answer for one machine is tried on the next, because a fleet mostly has one.
+// Asks for the sudo password. The password of one machine is tried on the next, because a fleet usually shares one password.
 
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
@@ -37,7 +37,7 @@ export class Passwords {
     this.#questions?.close()
   }
 
-  /** The terminal is free again afterwards, because ssh may ask questions of its own for the next machine. */
+  /** Prompts without echo. Releases the terminal afterwards, because ssh may prompt for the next machine. */
   async #askHidden(question: string): Promise<string> {
     const { input, errors, signal } = this.#io
     const output = new Writable({ write: (_chunk, _encoding, done) => done() })

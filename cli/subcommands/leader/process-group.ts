@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process'
 export const HAS_GROUPS = process.platform !== 'win32'
 
 /**
- * Sends a signal to the group that `pid` leads; 0 sends none. On Windows, each signal ends the process and its descendants at once.
+ * Sends a signal to the process group led by `pid`; signal 0 only tests for it. On Windows, any real signal kills the process tree at once.
  * @returns whether the group had a process.
  */
 export function signalGroup(pid: number, signal: 'SIGTERM' | 'SIGKILL' | 0): boolean {
@@ -17,7 +17,7 @@ export function signalGroup(pid: number, signal: 'SIGTERM' | 'SIGKILL' | 0): boo
     const { status } = spawnSync('taskkill', ['/T', '/F', '/PID', `${pid}`], { windowsHide: true })
     return status === 0 || process.kill(pid)
   } catch (error) {
-    // The processes belong to another user, as those of sudo do.
+    // EPERM means that the processes exist, but belong to another user, as under sudo.
     return (error as NodeJS.ErrnoException).code === 'EPERM'
   }
 }

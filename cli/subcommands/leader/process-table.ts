@@ -10,7 +10,7 @@ export interface ProcessRow {
   readonly group: number
   /** The session id. Only available on Linux. */
   readonly session?: number
-  /** Differs between two processes that have had the same pid. */
+  /** A unique id, which differs even between processes that reuse a pid. */
   readonly id: string
   /** Whether it was started with an environment that contains this text. */
   hasInEnvironment(text: string): boolean
@@ -26,7 +26,7 @@ export function listProcesses(): ProcessRow[] | undefined {
 
 function readRow(name: string): ProcessRow[] {
   const stat = /^\d+$/.test(name) ? readProc(`${name}/stat`) : ''
-  // The name of the program comes before these fields, and may contain anything.
+  // Parse from the last `)`, because the program name before it may contain any character.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   const [state, parent, group, session] = fields
   const [threadCount, startedAt] = [fields[17], fields[19]]

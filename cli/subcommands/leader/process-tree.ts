@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { HAS_GROUPS, signalGroup } from './process-group.ts'
 import { listProcesses, type ProcessRow } from './process-table.ts'
 
-/** Each round also kills the processes that were started during the one before. */
+/** Killing is repeated up to this many times, because processes can fork during a round. */
 const KILL_ROUNDS_MAX = 20
 
 /** A random name for the environment variable that marks the processes of one run. A nested `lyre leader run` adds its own. */

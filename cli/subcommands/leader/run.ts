@@ -85,7 +85,7 @@ function contend(
       }
     }
     const work = async () => {
-      // If a renewal reaches the watchdog too late, the command ends before the term does. Then the node contends again.
+      // Loop to contend again, because the command ends before the term does if a lease renewal reaches the watchdog too late.
       while (!signal.aborted) await whileLeader(lyre, role, lead, { voters, leaseMs, signal })
     }
     try {

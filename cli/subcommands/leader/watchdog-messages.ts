@@ -4,7 +4,7 @@ import { uptime } from 'node:os'
 
 /** How often both processes poll the clock. They cannot use one long timer, because timers pause while the machine sleeps. */
 export const POLL_MS = 50
-/** The uptime of Linux and Windows advances in steps of 10 to 16 ms, and that of other systems in seconds. */
+/** The resolution of the system uptime: 10 to 16 ms on Linux and Windows, and one second elsewhere. */
 const STEP_MS = ['linux', 'android', 'win32'].includes(process.platform) ? 20 : 1_000
 
 /** A time in milliseconds on two system-wide clocks: `monotonic` is precise, and `uptime` includes system sleep. */
@@ -39,7 +39,7 @@ export type WatchdogRequest =
   | { readonly type: 'end' }
   | { readonly type: 'write'; readonly fd: 1 | 2; readonly text: string }
 
-/** How a command has ended. By then, all its processes have ended, except with `survived`. */
+/** How the command has ended. All its processes have exited, unless the cause is `survived`. */
 export type Ending =
   /** It ended by itself, with this exit code. */
   | { readonly cause: 'exit'; readonly code: number }

@@ -22,7 +22,7 @@ import {
 export class WatchdogProcess {
   /** Resolves when the watchdog accepts requests. That takes seconds on a small machine, so the node waits for it before it contends. */
   readonly ready: Promise<void>
-  /** Resolves when it has ended, with the reason. The command has been killed by then. */
+  /** Resolves with the reason when the watchdog has exited. The command has been killed by then. */
   readonly ended: Promise<string>
   readonly #process: ChildProcess
   /** The processes of the running command. */
@@ -60,7 +60,7 @@ export class WatchdogProcess {
     })
   }
 
-  /** Runs the command for one term. @param clock that of the node. */
+  /** Runs the command for one term. @param clock the node's clock. */
   async run(job: Job, leadership: Leadership, clock: Lyre['clock']): Promise<Ending> {
     const { signal, lease, onRenew } = leadership
     const allow = (): Allowance => {
@@ -89,7 +89,7 @@ export class WatchdogProcess {
     }
   }
 
-  /** Lets the watchdog write one text at a time for each stream. @returns false if it is gone. @throws the error of the system. */
+  /** Has the watchdog write a text, one at a time per stream. @returns false if the watchdog is gone. @throws the write's error. */
   async write(fd: 1 | 2, text: string): Promise<boolean> {
     if (this.#isGone) return false
     const result = await new Promise<WriteFailure | boolean>((resolve) => {

@@ -67,7 +67,7 @@ export async function watch(_settings: object, { file }: ProcessIo): Promise<num
   if (process.connected) await once(process, 'disconnect')
   if (run !== undefined) run.isUnwanted = true
   await running
-  // exit() would hang on a pool thread that is blocked in a write.
+  // With a write pending, kill this process, because exit() would hang on the pool thread that is blocked in the write.
   if (writes.size > 0) process.kill(process.pid, 'SIGKILL')
   return 0
 }
@@ -85,7 +85,7 @@ export function sweep(
 }
 
 function report(message: WatchdogReport): void {
-  // The parent may be gone.
+  // Ignore send errors, because the parent may be gone.
   process.send?.(message, undefined, undefined, () => {})
 }
 
@@ -103,7 +103,7 @@ async function supervise(
         stdio: ['pipe', 'ignore', 'ignore'],
       })
     : undefined
-  // Some containers have no shell. There, only the parent ends the command of a killed watchdog.
+  // Ignore errors, because some containers have no shell. There, only the parent can end the command if the watchdog is killed.
   guard?.on('error', () => {}).stdin?.on('error', () => {})
   try {
     if (isOver(run, 'termMs')) return { cause: 'ended' }
@@ -133,7 +133,7 @@ async function supervise(
   }
 }
 
-/** Sends SIGTERM, and later SIGKILL. It polls, because only child processes report their exit. @returns the pids that survive. */
+/** Sends SIGTERM, and later SIGKILL. Polls in between, because only direct children report their exit. @returns the surviving pids. */
 async function endProcesses(processes: ProcessTree, run: Run): Promise<number[]> {
   const graceEndsAt = performance.now() + GRACE_MS
   processes.terminate()

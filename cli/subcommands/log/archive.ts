@@ -20,7 +20,7 @@ import { type LogLine, UsageError } from '../../../src/index.ts'
 import { syncName } from './fsync.ts'
 import { Outages, type StoreCounts, type StoreHandlers } from './write-failures.ts'
 
-/** A path as bytes if it is not UTF-8. */
+/** A path. It is a Buffer if it is not valid UTF-8. */
 export type FilePath = string | Buffer
 
 /** The thresholds for starting a new file. */
@@ -33,8 +33,8 @@ export interface Rotation {
 export const ROTATION: Rotation = { bytesMax: 64 * 1_048_576, ageMaxMs: 86_400_000 }
 
 /**
- * The name of a file has its number and the time of its first line. The number gives the order even if the clock was wrong. Programs
- * that compress or rotate files add to the name.
+ * Matches the name of a log file: its number, and the time of its first line. Files are ordered by number, because the clock may have been
+ * wrong. The pattern is not anchored, because compression and rotation tools extend the name.
  */
 const NAME = /(?<!\d)(\d{8,})-\d{8}T\d{6}Z.*\.ndjson/
 /** Limit for a line when reading. Valid records are always shorter. */
@@ -156,7 +156,7 @@ interface File {
   syncedBytes: number
 }
 
-/** Whether the path still leads to the file, with all that was written. */
+/** Whether the open file is still at its path, and has not been truncated. */
 function isInPlace({ path, inode, bytes }: File): boolean {
   const found = findFile(path)
   return found !== undefined && found.ino === inode && found.size >= bytes
@@ -183,7 +183,7 @@ export function makeFolder(folder: string): void {
   }
 }
 
-/** Creates the next file. Another process may do so at the same time. */
+/** Creates the next log file. If another process has just taken the same name, it tries the next number. */
 function begin(folder: string): File {
   const last = readdirSync(folder).reduce((last, name) => Math.max(last, numberOf(name) ?? 0), 0)
   for (let number = last + 1; ; number++) {

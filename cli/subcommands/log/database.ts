@@ -48,7 +48,7 @@ type RecordLine = Extract<LogLine, { event: 'record' }>
 const MAGIC = 'SQLite format 3\0'
 /** Rows per query. Even this many of the largest records fit into a small heap. */
 const PAGE_COUNT = 32
-/** How many counters #count() keeps for records of protocol version 1: one for each node and level. */
+/** How many counters #count() keeps. It needs one per node and level to number the records of protocol version 1. */
 const ALIKE_MAX = 16_384
 /** SQLITE_READONLY and SQLITE_CANTOPEN. */
 const UNWRITABLE = [8, 14]
@@ -94,7 +94,7 @@ export function isLocked(error: unknown): boolean {
 export class LogDatabase {
   readonly #database: Database
   readonly #inserts: Partial<Record<Table, Statement>> = {}
-  /** For version 1, the number of records of a node and level with the same time. */
+  /** For protocol version 1: the latest timestamp of each node and level, and how many records have it. */
   readonly #alike = new Recent<string, { time: number; count: number }>(ALIKE_MAX)
   /** SQLite changes this number when another program writes. */
   readonly #dataVersion: number
@@ -143,7 +143,7 @@ export class LogDatabase {
       copyFileSync(path, copy)
       if (hasChanges(path)) copyFileSync(`${path}-wal`, `${copy}-wal`)
       const database = LogDatabase.#open(copy, undefined, path)
-      // Only Windows cannot delete open files. Elsewhere nothing remains even if the process is killed.
+      // Delete the copy while it is open, so that nothing remains if the process is killed. Windows allows that only after closing.
       if (process.platform === 'win32') database.#closed = remove
       else remove()
       return database
@@ -186,7 +186,7 @@ export class LogDatabase {
       }
       this.#database.exec('COMMIT')
     } catch (error) {
-      // On a full disk, SQLite has undone the transaction already.
+      // The rollback may fail, because SQLite has already rolled back if the disk is full.
       this.#attempt('ROLLBACK')
       throw error
     }
@@ -231,8 +231,8 @@ export class LogDatabase {
   }
 
   /**
-   * Copies the write-ahead log into the file, wherever the file is now. `TRUNCATE` also empties the log.
-   * @returns false if records remain only in the log, because of another program or an error.
+   * Copies the write-ahead log (WAL) into the database file, even if that file was moved. `TRUNCATE` also empties the WAL.
+   * @returns false if records remain only in the WAL, because of another program or an error.
    */
   checkpoint(mode: 'PASSIVE' | 'TRUNCATE'): boolean {
     try {

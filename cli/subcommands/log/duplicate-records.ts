@@ -4,7 +4,7 @@ import type { LogLine } from '../../../src/index.ts'
 import { Recent } from '../../shared/bounded-cache.ts'
 import { type Range, Ranges } from './range-set.ts'
 
-/** How many record streams (one per node run and log level), and how many nodes, are remembered. */
+/** Cache size for record streams (one per node run and log level), and separately for the counts of nodes. */
 const TRACKS_MAX = 4_096
 /** A stream with more ranges than this is reset. */
 const RANGES_MAX = 256
@@ -15,7 +15,7 @@ interface Track {
   readonly gaps: Ranges
 }
 
-/** The records of a node that have arrived, and those that are missing. */
+/** How many records of a node have arrived, and how many are missing. */
 interface Counts {
   records: number
   lost: number

@@ -39,11 +39,11 @@ export interface Reading {
   readonly bytesTotal: number
   /** Lines that are not log records. An incomplete last line of a file does not count. */
   unreadable: number
-  /** Whether a line was about the collector itself. */
+  /** Whether any line was one of the collector's own events, as opposed to a record. */
   hasRemarks?: boolean
   /** Why the first undecodable line is not text, if there is one. */
   reason?: string
-  /** The first damaged line, and the number of all. Incomplete last lines count here. */
+  /** The first damaged line, and the total number of damaged lines, including incomplete last lines. */
   damage?: { readonly first: Damage; count: number }
   /** For each file that was not read to its end, the reason and the remedy. */
   readonly failures: string[]
@@ -56,8 +56,8 @@ type Findings = Pick<Reading, 'unreadable' | 'reason' | 'damage'>
 
 /**
  * The files of a folder in order, or the given file.
- * @param target a database that is being filled, which is left out.
- * @throws UsageError if there is none.
+ * @param target the database being imported into, which is excluded.
+ * @throws UsageError if there is no file.
  */
 export function filesOf(path: string, target?: string): FilePath[] {
   const found = statSync(path, { throwIfNoEntry: false })
@@ -74,7 +74,7 @@ export function filesOf(path: string, target?: string): FilePath[] {
     .filter(({ file }) => !target || resolve(String(mainOf(file))) !== resolve(target))
     .map(({ file, number = 0 }) => ({ file, number, changedAt: findFile(file)?.mtimeMs ?? 0 }))
   if (files.length === 0) throw new UsageError(`there are no logs in ${path}`)
-  // The parts that logrotate makes of one file have the same number.
+  // Break ties by modification time, because the parts that logrotate makes of one file have the same number.
   files.sort((one, other) => one.number - other.number || one.changedAt - other.changedAt)
   return files.map(({ file }) => file)
 }
@@ -117,7 +117,7 @@ export async function* readFiles(
   }
 }
 
-/** @param isLog false if the file may not be a log. Its unreadable lines then count as damage only if it also has a log line. */
+/** @param isLog false if the file may not be a log. Its unreadable lines then count as damage only if it also contains a valid line. */
 async function* readFile(
   path: FilePath,
   reading: Reading,
@@ -126,7 +126,7 @@ async function* readFile(
   const file = String(path)
   const found = statSync(path)
   if (found.isDirectory()) throw new UsageError(`${file} is a folder: read it on its own`)
-  // A pipe can be read only once.
+  // Peek only at regular files, because a pipe can be read only once.
   const beginning = found.isFile() ? beginningOf(path) : ''
   let hasLines = false
   const own: Findings = { unreadable: 0 }
@@ -232,7 +232,7 @@ function mayHaveLogs(folder: FilePath): boolean {
       return found.isFile() && beginningOf(path).includes(FORMAT.beginning)
     })
   } catch {
-    // Only root can look into lost+found.
+    // Ignore unreadable folders, such as lost+found.
     return false
   }
 }

@@ -33,9 +33,9 @@ interface Source {
 
 /**
  * Reads a folder of logs, a file in it, or a database.
- * @param options `complain` is called if files or lines could not be read, `warn` also for an incomplete last line, a file of another
- * kind, and records that are out of order.
- * @throws UsageError if there is no record; the signal's reason.
+ * @param options `printError` reports unreadable files and lines. `warn` reports an incomplete last line, files that are not logs, and
+ * records that are out of order.
+ * @throws UsageError if there is no record; the signal's reason on abort.
  */
 export async function* readHistory(
   path: string,
@@ -44,7 +44,7 @@ export async function* readHistory(
     readonly bar: Bar
     readonly printError: (why: string) => void
     readonly warn?: (what: string) => void
-    /** The database that is filled. It may be in the folder. */
+    /** The database being imported into. It is skipped if it is in the folder. */
     readonly target?: string
   },
 ): AsyncGenerator<LogLine[], void> {
@@ -133,7 +133,7 @@ function open(path: string, target: string | undefined): Source {
   }
 }
 
-/** Wraps `complain` to track the exit code, which is 1 if readHistory() had to leave something out. */
+/** Wraps `printError` to track the exit code, which is 1 if readHistory() had to leave something out. */
 export function trackFailures(printError: (why: string) => void): {
   readonly printError: (why: string) => void
   code(): number

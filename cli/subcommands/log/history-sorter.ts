@@ -10,7 +10,7 @@ import { type Run, Runs } from './restart-detection.ts'
 
 /** The size of the sort window, in lines. A record that is more than half a window from its sorted position is late. */
 const SORTED_COUNT = 32_768
-/** Fewer lines are sorted together if they take more of the heap than this. */
+/** Heap limit for the sort window. With large lines, the window holds fewer than SORTED_COUNT. */
 const SORTED_BYTES_MAX = 50_331_648
 /** How many record streams (one per node run and log level) are remembered. */
 const TRACKS_MAX = 32_768
@@ -24,11 +24,11 @@ interface Track {
   readonly level: string
   /** All records that are known to be saved. */
   readonly saved: Ranges
-  /** The records that are in the history so far. */
+  /** The sequence numbers that the second pass has accepted so far. */
   readonly taken: Ranges
   /** The numbers that were already reported as a gap. */
   readonly lost: Ranges
-  /** The highest number that was taken, and the time by which it is sorted. */
+  /** The highest sequence number in `taken`. `lastMs` is the sort time of that record. */
   last: number
   lastMs: number
 }
@@ -38,7 +38,7 @@ interface Entry {
   readonly bytes: number
   readonly run: Run | undefined
   readonly track: Track | undefined
-  /** The time by which it is sorted. */
+  /** The sort key of the line. */
   readonly timeMs: number
 }
 
@@ -48,7 +48,7 @@ export class HistorySorter {
   readonly #runs = new Runs()
   #entries: Entry[] = []
   #bytes = 0
-  /** Uses half the window, because the two passes do not sort at the same positions. */
+  /** Detects late lines with half the sort window, because the two passes do not sort at the same positions. */
   readonly #lateLines = new LateLines(SORTED_COUNT / 2, SORTED_BYTES_MAX / 2)
   #givenMs = Number.NEGATIVE_INFINITY
   #misplacedCount = 0
@@ -59,8 +59,8 @@ export class HistorySorter {
   }
 
   /**
-   * First pass over the lines that take() gets later. It lets a record that was saved hours late be sorted correctly, and not count as
-   * lost.
+   * The first pass, over the same lines that take() gets later. It ensures that a record saved hours late is sorted correctly, and is not
+   * reported as lost.
    */
   survey(lines: readonly LogLine[]): void {
     for (const line of lines) {
@@ -131,7 +131,7 @@ export class HistorySorter {
     this.#bytes += bytes
   }
 
-  /** Returns the first entries. */
+  /** Removes the first `count` entries from the sort window, and returns their records with gaps and restarts inserted. */
   #give(count: number): LogLine[] {
     const lines: LogLine[] = []
     for (const { line, bytes, run, track, timeMs } of this.#entries.splice(0, count)) {
@@ -153,7 +153,7 @@ export class HistorySorter {
   }
 }
 
-/** The time by which a record is sorted. Undefined if the record was already there. */
+/** Marks a record as taken, and returns its sort time. Returns undefined for a duplicate. */
 function place(track: Track, sequence: number, time: number): number | undefined {
   if (track.taken.add([sequence, sequence + 1]).length === 0) return undefined
   if (sequence < track.last) return time
@@ -162,7 +162,7 @@ function place(track: Track, sequence: number, time: number): number | undefined
   return track.lastMs
 }
 
-/** The lost sequence numbers that this line reveals first: those of a saved gap, or those between a record and the previous one. */
+/** The lost sequence numbers that this line reveals and that were not reported yet: from a saved gap, or from the hole before a record. */
 function lossesOf({ saved, lost }: Track, line: LogLine): Range[] {
   let range: Range | undefined
   if (line.event === 'gap') range = [line.sequence, line.sequence + line.count]

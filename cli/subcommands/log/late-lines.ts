@@ -3,7 +3,7 @@
 import { heapBytesOf } from '../../../json/saved-json.ts'
 import type { LogLine } from '../../../src/index.ts'
 
-/** Further late lines stay where they were saved. */
+/** Memory limit for the collected late lines. Beyond it, late lines stay at their saved position. */
 const LATE_BYTES_MAX = 16_777_216
 
 /** Collects late lines in the first pass over the logs, and returns them at the right time in the second. */
@@ -24,7 +24,7 @@ export class LateLines {
     this.#bytesMax = bytesMax
   }
 
-  /** @param isMovable false if the second pass could not recognize the line as a duplicate at its saved position. */
+  /** Collects a late line. @param isMovable false if the second pass could not recognize it as a duplicate at its saved position. */
   survey(line: LogLine, isMovable: boolean): void {
     const { time } = line
     const bytes = heapBytesOf(line)

@@ -38,7 +38,7 @@ const SIDECARS = ['-wal', '-shm']
 
 interface Opened {
   readonly database: LogDatabase
-  /** The path without links, beside which SQLite keeps its files. */
+  /** The real path of the database, with symlinks resolved. SQLite keeps its sidecar files beside it. */
   readonly path: string
   /** Used to detect that the file was unlinked. Closing it would release SQLite's POSIX locks, so it is closed last. */
   readonly descriptor: number
@@ -46,7 +46,7 @@ interface Opened {
   readonly sidecars: readonly (number | undefined)[]
   isNameSynced: boolean
   isSynced: boolean
-  /** Whether the main file has all records. */
+  /** Whether all records are in the main file, as opposed to only in the WAL. */
   isWhole: boolean
   /** How many lines were written since the last complete checkpoint. */
   pendingCount: number
@@ -122,7 +122,7 @@ export class LiveDatabase {
     this.#completeMoved(() => true)
   }
 
-  /** @param isLastChance whether to close a file also if it is incomplete. */
+  /** Checkpoints and closes the moved databases. @param isLastChance whether to close one even if its checkpoint is incomplete. */
   #completeMoved(isLastChance: (opened: Opened) => boolean): void {
     for (const [opened, count] of this.#moved) {
       const isWhole = opened.database.checkpoint('PASSIVE')
@@ -228,7 +228,7 @@ export class LiveDatabase {
   }
 
   #open(): Opened {
-    // A file that was moved back must not be open twice, with two write-ahead logs.
+    // If the file was moved back, close its old connection first, so that it is not open twice with two write-ahead logs.
     this.#completeMoved(({ descriptor }) => fstatSync(descriptor).ino === findFile(this.#path)?.ino)
     const database = LogDatabase.open(this.#path)
     try {
@@ -253,7 +253,7 @@ export class LiveDatabase {
     try {
       this.#insert(opened, this.#recent.lines)
     } catch (error) {
-      // The next attempt adds these lines again.
+      // Close the file, so that the next attempt reopens it and inserts these lines again.
       this.#closeFile()
       throw error
     }

@@ -54,7 +54,7 @@ const WAITING_MAX = 10_000
 const WAITING_BYTES_MAX = 33_554_432
 const NAME_LENGTH_MAX = 40
 
-/** Adds the flags of `lyre log` and of its subcommands, and what they do. */
+/** Declares the flags and the actions of `lyre log` and of its subcommands. */
 export function declare(subcommand: Subcommand): void {
   subcommand.usage('[options] | show|stats|import [options] <path>')
   withTopics(withNodes(withName(subcommand), 'info'))
@@ -144,7 +144,7 @@ async function collect(settings: LogSettings, io: ProcessIo): Promise<number> {
   let isSaved = false
   const code = await perform(settings, io, async (context) => {
     const { print, printJson } = context
-    // The context's signal also aborts when the output is closed, which must not stop saving.
+    // When saving, use the process's signal: the context's signal also aborts if the output is closed, which must not stop saving.
     const { signal } = saves ? io : context
     context.signal.addEventListener('abort', () => {
       if (!signal.aborted) context.warn('the output is closed; saving continues')

@@ -6,12 +6,12 @@ import type { Network } from '../../shared/process-io.ts'
 import { sorted } from '../../shared/sort-order.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 
-/** After this time without a peer or without a record, it shows what may be the reason. */
+/** After this time without a peer or without a record, `lyre log` prints possible reasons. */
 export const ALONE_MS = 5_000
 
 /**
- * Calls back if no records come for a while after the first peer. Without peers, the node itself warns.
- * @returns a function that ends the wait, whose timer would keep the process alive.
+ * Calls `explain` if no record arrives within ALONE_MS of the first peer. Without peers, the node itself warns.
+ * @returns a function that cancels the timer, which would otherwise keep the process alive.
  */
 export function explainSilence(
   collector: Collector,

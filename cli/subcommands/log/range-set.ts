@@ -1,4 +1,4 @@
-// A set of whole numbers that mostly follow each other, such as the sequences of records.
+// A set of mostly consecutive integers, such as the sequence numbers of records.
 
 /** The numbers from `from` up to `end`, without `end`. */
 export type Range = readonly [from: number, end: number]
@@ -35,7 +35,7 @@ export class Ranges {
     return parts
   }
 
-  /** The missing range directly below `number`, if that starts a range of the set and a lower range exists. */
+  /** The gap between `number` and the previous range. Undefined unless `number` starts a range, and a previous range exists. */
   holeBefore(number: number): Range | undefined {
     const count = this.#countUpTo(number)
     const from = this.#edges[count - 2]

@@ -22,7 +22,7 @@ export interface Run {
 }
 
 interface NodeRuns {
-  /** The earliest run that the collector did not call a restart. */
+  /** The earliest run for which the collector saved no restart. */
   first: Run | undefined
   /** The run that began last. */
   latest: Run | undefined
@@ -89,7 +89,7 @@ export function stableIdOf(line: LogLine): string | undefined {
   return typeof stableId === 'string' && stableId.length <= ID_LENGTH_MAX ? stableId : undefined
 }
 
-/** Two nodes with one stable id run at the same time if the state folder of one is a copy. */
+/** Whether two runs with the same stable id overlap in time under different uuids, which means that a state folder was copied. */
 function areCopies(one: Run, other: Run): boolean {
   return one.uuid !== other.uuid && one.fromMs < other.toMs && other.fromMs < one.toMs
 }

@@ -26,8 +26,8 @@ CREATE TABLE IF NOT EXISTS records (
 CREATE INDEX IF NOT EXISTS records_by_time ON records (time, id);`
 
 /**
- * Adds stable ids, and the gaps and restarts that the collector has reported. The view `gaps` walks along the numbers of each level:
- * a number is lost if it is known to exist, and no record has it.
+ * The schema upgrade: adds stable ids, and the gaps and restarts that the collector has reported. The view `gaps` lists, for each level,
+ * the sequence numbers that are known to exist but have no record.
  */
 export const UPGRADE = `
 ALTER TABLE records ADD COLUMN stable_id TEXT;

@@ -79,8 +79,8 @@ export function withTopics(command: Command): Command {
 }
 
 /**
- * Returns a function that says whether to show a line. Gaps are shown for any event, group or text, because the missing records may
- * have had it.
+ * Returns a predicate that selects the lines to show. Gaps pass the event, group and text filters, because the missing records might have
+ * matched.
  * @throws UsageError if no record can match.
  */
 export function filterOf(filter: LogFilter): (line: LogLine) => boolean {
@@ -121,7 +121,7 @@ function levelOf(level: string): number {
   return Object.hasOwn(LOG_LEVELS, level) ? LOG_LEVELS[level as LogLevel] : Number(level)
 }
 
-/** A node without a uuid is shown with its hash. */
+/** Whether `called` identifies the node. A node without a uuid also matches its hash, because that is what the output shows. */
 function isNodeCalled(node: LogLine['node'], called: string): boolean {
   const hash = node.uuid === undefined ? node.hash?.toString(16).padStart(4, '0') : undefined
   return hash === called || node.stableId === called || matchesPeer(node, called)
@@ -147,7 +147,7 @@ export function parseAge(text: string): number {
 function parseTime(text: string): number {
   if (/^[\d.]+(ms|s|m|h|d)$/.test(text)) return Date.now() - parseDuration(text)
   const [day = ''] = /^\d{4}-\d\d-\d\d/.exec(text) ?? []
-  // Date.parse() takes a date without a time as UTC, and February 30 as a day in March.
+  // Work around Date.parse(), which reads a date without a time as UTC, and accepts February 30 as a day in March.
   const time = Date.parse(text === day ? `${day}T00:00` : text)
   if (!Number.isNaN(time) && new Date(day).getUTCDate() === Number(day.slice(-2))) return time
   throw new InvalidArgumentError(

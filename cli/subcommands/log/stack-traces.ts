@@ -7,7 +7,7 @@ import { sanitize } from '../../terminal/control-characters.ts'
 const FRAME = /\n[ \t]+(at |File ")/
 const INDENT = '    '
 
-/** @returns the record without its stacks, and the lines that show them. Each stack of a field begins with the path to it. */
+/** @returns the record without its stack traces, and the traces as lines. A trace from a field is prefixed with that field's path. */
 export function splitStacks(record: LogLineRecord): {
   readonly record: LogLineRecord
   readonly stacks: readonly string[]

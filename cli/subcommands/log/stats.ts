@@ -27,7 +27,7 @@ const KEYS_MAX = 256
 const NODES_MAX = 50_000
 /** This many recent runs stay unmerged while the logs are read, because they may get more lines. */
 const OPEN_RUNS = 4_096
-/** Limit for the remembered peers of a node. */
+/** How many peers are remembered per node, to detect flapping. */
 const PEERS_MAX = 4_096
 
 /** The flags of `lyre log stats`. It has no filter for events or groups, because filtered records would look like gaps. */
@@ -54,7 +54,7 @@ export function stats(settings: StatsSettings, io: ProcessIo, path: string): Pro
     })) {
       for (const line of lines) {
         const id = idOf(line.node)
-        // A record may contain the stable id of its node even if the flags exclude it.
+        // Read the stable id before filtering, because a record that is filtered out may still contain it.
         const stableId = stableIdOf(line)
         if (stableId !== undefined) stableIds.set(id, stableId)
         if (!isWanted(line)) {
@@ -93,13 +93,13 @@ function mergeEarlierRuns(nodes: Map<string, NodeStats>, stableIds: Recent<strin
 }
 
 /**
- * Merges the statistics of runs with the same stable id. Runs that overlap in time stay separate unless the later one is a restart, because
- * one of them has a copied state folder.
+ * Merges the statistics of runs with the same stable id. Runs that overlap in time indicate a copied state folder, so they stay separate,
+ * unless the later run is marked as a restart.
  */
 function mergeRuns(nodes: Iterable<NodeStats>, stableIds: Recent<string, string>): NodeStats[] {
   const latest = new Map<string, NodeStats>()
   const joined: NodeStats[] = []
-  // The last records of a run may be saved long after those of the next run.
+  // Sort by start time, because the last records of a run may be saved long after those of the next run.
   for (const node of [...nodes].sort((one, other) => one.fromMs - other.fromMs || 0)) {
     node.stableId ??= stableIds.get(node.id)
     const { stableId } = node
@@ -151,7 +151,7 @@ class NodeStats {
   }
   /** The largest delay of its event loop, if it was recorded. */
   lagMaxMs: number | undefined
-  /** Whether each peer is here. */
+  /** For each peer: true after it entered, false after it exited. */
   readonly #peers = new Map<string | number, boolean>()
   #second = 0
   #secondCount = 0
@@ -273,7 +273,7 @@ class NodeStats {
   }
 }
 
-/** A copy of the beginning of a text, which does not keep the rest in memory. */
+/** Truncates a text. The result is copied, because a substring would keep the whole text in memory. */
 function shortened(text: string): string {
   return text.length <= KEY_LENGTH_MAX ? text : structuredClone(text.slice(0, KEY_LENGTH_MAX))
 }

@@ -1,5 +1,5 @@
 // The stores in which `lyre log` saves records. A failure is printed on standard error, and reported as a problem of the collector's node.
-// While no store is complete, nodes keep their records, and send them again later.
+// If every store has lost lines, nodes keep their records, and send them again later.
 
 import type { Collector, LogLine } from '../../../src/index.ts'
 import type { VisitHooks } from '../../shared/subcommand-runner.ts'
@@ -22,7 +22,7 @@ export interface StoreSettings {
 /** A place where records are saved. add() never throws, because collecting continues after an error. */
 interface Store {
   add(lines: readonly LogLine[]): void
-  /** @returns whether the lines that were not lost are on the disk. */
+  /** Fsyncs the store. @returns whether all lines are on the disk, except those already counted as lost. */
   sync(): boolean
   readonly counts: StoreCounts
   close(): void
@@ -40,7 +40,7 @@ export class Stores {
   readonly #stores: { readonly path: string; readonly store: Store }[] = []
   readonly #collector: Keeper
   readonly #context: StoreContext
-  /** The stores that count as complete, each with its count of lost lines at that time. A higher count means a new loss. */
+  /** The stores that are considered complete, each with its count of lost lines when it was added. A higher count means a new loss. */
   readonly #whole = new Map<Store, number>()
   #hasFailed = false
   #retryMs = RETRY_MS_MIN
@@ -62,7 +62,7 @@ export class Stores {
         bytesMax: rotateSize ?? ROTATION.bytesMax,
         ageMaxMs: rotateTime ?? ROTATION.ageMaxMs,
       }
-      // The folder comes first, because the database can be filled from it later.
+      // Write to the folder first, because the database can be filled from the folder later.
       const store = new Archive(save, rotation, this.#handlersOf(save))
       this.#stores.unshift({ path: save, store })
     }
@@ -116,7 +116,7 @@ export class Stores {
     this.#planRetry()
   }
 
-  /** Schedules asking the nodes to resend. If no line arrives before that, the resent lines test whether saving works. */
+  /** Schedules a request for nodes to resend their records. If no line arrives before then, the resent lines test whether saving works. */
   #planRetry(): void {
     const { network } = this.#context
     this.#trustAll()

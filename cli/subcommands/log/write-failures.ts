@@ -1,6 +1,6 @@
-// Counts the lines that a store has saved and lost, and says when saving fails and when it works again.
+// Counts the lines that a store has saved and lost, and reports when saving fails and when it recovers.
 
-/** Called when something happens to a store. */
+/** Callbacks for failures and other changes of a store. */
 export interface StoreHandlers {
   /** Lines could not be written and are lost. It is called once until saving works again. */
   failed(error: Error): void

@@ -23,7 +23,7 @@ import {
 const HELD = `A node holds back the entries that it has saved in another sealed network, and
 reports map-foreign. Run this on its machine, also while its program runs.`
 
-/** Adds the flags of `lyre map adopt`, and what it does. */
+/** Declares the flags and the action of `lyre map adopt`. */
 export function declareAdopt(subcommand: Subcommand): void {
   withConfirmation(
     withForce(subcommand.argument('<map>', 'the name of the map', parseText)),
@@ -39,7 +39,7 @@ Example:
   subcommand.setAction(adopt)
 }
 
-/** Adds the flags of `lyre map drop`, and what it does. */
+/** Declares the flags and the action of `lyre map drop`. */
 export function declareDrop(subcommand: Subcommand): void {
   withNetwork(withJson(subcommand.argument('<map>', 'the name of the map', parseText))).addHelpText(
     'after',
@@ -55,7 +55,7 @@ function adopt(settings: WriteSettings, io: ProcessIo, name: string): Promise<nu
     const reached = await reachMap(context, name, settings.wait)
     const { map } = reached
     const known = new Map((await map.review({ signal })).map(({ key, value }) => [key, value]))
-    // Deletions count too, so that a machine with an older copy does not bring their keys back.
+    // Adopt deletions as well as values, so that a machine with an older copy does not bring deleted keys back.
     const writes = held.entries.filter(({ key }) => !known.has(key))
     const left = held.entries.flatMap(({ key, value }) =>
       known.has(key) && !isDeepStrictEqual(known.get(key), value) ? key : [],
@@ -84,7 +84,7 @@ function drop(settings: NodeSettings, io: ProcessIo, name: string): Promise<numb
   })
 }
 
-/** @throws UsageError if there is none, or the folder cannot be read. */
+/** Reads the quarantined map from the --state folder. @throws UsageError if the map is not there, or the folder cannot be read. */
 async function findHeld({ lyre }: Visit, { state }: NodeSettings, name: string): Promise<HeldMap> {
   if (state === undefined) {
     throw new UsageError('name the state folder of the program that has the map: --state FOLDER')

@@ -28,7 +28,7 @@ interface GetSettings extends SearchSettings {
 const CHECK_MS = 1_000
 const STRANDED = 'Stranded entries, which a holder offers although their writers lack the right:'
 
-/** Adds the flags of `lyre map get`, and what it does. */
+/** Declares the flags and the action of `lyre map get`. */
 export function declareGet(subcommand: Subcommand): void {
   subcommand
     .argument('<map>', 'the name of the map', parseText)

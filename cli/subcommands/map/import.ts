@@ -23,10 +23,10 @@ import {
   writeAll,
 } from './write-helpers.ts'
 
-/** A map has 16 MiB at most, which escapes and indents can make several times as long. */
+/** Length limit for a backup. A map has at most 16 MiB, but JSON escapes and indentation can multiply that. */
 const BACKUP_LENGTH_MAX = 134_217_728
 
-/** Adds the flags of `lyre map import`, and what it does. */
+/** Declares the flags and the action of `lyre map import`. */
 export function declareImport(subcommand: Subcommand): void {
   subcommand
     .argument('<map>', 'the name of the map to write', parseText)
@@ -76,7 +76,7 @@ function restore(
     const present = new Map(map.entries().map((entry) => [entry.key, entry]))
     const writes = entries.filter(({ key, value, expiresInMs }) => {
       const entry = present.get(key)
-      // Equal values stay, so that a second import does not prolong those that expire.
+      // Skip unchanged entries, so that a second import does not extend their expiry.
       const expiresAlike = (entry?.expiresInMs === undefined) === (expiresInMs === undefined)
       return !expiresAlike || !isDeepStrictEqual(plainOf(entry?.value), plainOf(value))
     })
@@ -93,7 +93,7 @@ function restore(
   })
 }
 
-/** A Buffer and a Uint8Array with the same bytes are the same value. */
+/** Converts a Buffer into a plain Uint8Array, so that equal bytes compare as equal. */
 function plainOf(value: unknown): unknown {
   return value instanceof Uint8Array ? new Uint8Array(value) : value
 }

@@ -19,7 +19,7 @@ import { defaultName } from '../../shared/user-identity.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { visitMaps } from './shared.ts'
 
-/** Adds the flags of `lyre map keep`, and what it does. */
+/** Declares the flags and the action of `lyre map keep`. */
 export function declareKeep(subcommand: Subcommand): void {
   subcommand.argument('<map...>', 'the names of the maps', repeated(parseText))
   withNetwork(withMetrics(withJson(withName(subcommand, USER_NAME)))).addHelpText(

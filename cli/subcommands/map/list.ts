@@ -18,7 +18,7 @@ import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { PREFIX, visitMaps, withoutState } from './shared.ts'
 
-/** Adds the flags of `lyre map list`, and what it does. */
+/** Declares the flags and the action of `lyre map list`. */
 export function declareList(subcommand: Subcommand): void {
   withMinimumWait(subcommand, PREFIX)
   withNetwork(withJson(withName(subcommand))).addHelpText('after', '\nExample:\n  lyre map list')

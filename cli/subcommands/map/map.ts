@@ -1,4 +1,4 @@
-// `lyre map`: reads, changes and keeps the settings that outlive their writer.
+// `lyre map`: reads, changes and stores shared maps, whose entries outlive the node that wrote them.
 
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { declareAdopt, declareDrop } from './adopt-and-drop.ts'

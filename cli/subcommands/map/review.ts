@@ -17,7 +17,7 @@ import {
   withQuestions,
 } from './unauthorized-entries.ts'
 
-/** Adds the flags of `lyre map review`, and what it does. */
+/** Declares the flags and the action of `lyre map review`. */
 export function declareReview(subcommand: Subcommand): void {
   subcommand.argument('[map]', 'review only this map', parseText)
   withList(withDecision(subcommand)).addHelpText(

@@ -40,11 +40,11 @@ interface Change {
   readonly value: unknown
 }
 
-/** A value has 64 KiB, and its JSON may be indented. */
+/** Length limit for standard input. A value has at most 64 KiB, but its JSON may be indented. */
 const INPUT_LENGTH_MAX = 1_048_576
 const SHOWN_LENGTH_MAX = 200
 
-/** Adds the flags of `lyre map set`, and what it does. */
+/** Declares the flags and the action of `lyre map set`. */
 export function declareSet(subcommand: Subcommand): void {
   withKey(subcommand).argument('<value>', 'JSON, or else a string; - reads it from standard input')
   const expires = createFlag(
@@ -67,7 +67,7 @@ Examples:
   subcommand.setAction(set)
 }
 
-/** Adds the flags of `lyre map delete`, and what it does. */
+/** Declares the flags and the action of `lyre map delete`. */
 export function declareDelete(subcommand: Subcommand): void {
   withConfirmation(withKey(subcommand)).addHelpText(
     'after',
@@ -172,7 +172,7 @@ function sentenceOf(
   return `${sanitize(key)} is ${now}${previous === undefined ? '' : `, and was ${shown(previous)}`}.`
 }
 
-/** Many programs have no validators, so the command points out what is often a mistake. */
+/** Warns about likely mistakes, because many programs have no validators: deleting a missing key, or changing the type of a value. */
 function warningFor(value: unknown, previous: unknown): string | undefined {
   if (value === undefined) {
     return previous === undefined ? 'had no value: check the key with lyre map get' : undefined

@@ -27,7 +27,7 @@ export const PREFIX: readonly string[] = ['map']
 
 const SEARCH_MS = 5_000
 
-/** Adds the flags of a subcommand that looks for holders, after its own. @param name what --name means. */
+/** Adds the flags shared by the subcommands that look for holders. @param name the help text of --name. */
 export function withSearch(command: Command, name?: string): Command {
   withWait(command, 'how long to look for holders', { ms: SEARCH_MS, prefix: PREFIX })
   return withNetwork(withJson(withName(command, name)))
@@ -60,7 +60,7 @@ export function visitMaps(
 /** The nodes that have a map open are in the group of its channel (maps.md). */
 const MAP_GROUP_PREFIX = '~lyre/lyre/maps/'
 
-/** The flags without the state folder, which may belong to a running program. */
+/** Removes --state and --remember from the settings, because a running program may be using that folder. */
 export function withoutState<Settings extends NodeSettings>(settings: Settings): Settings {
   return { ...settings, state: undefined, remember: undefined }
 }

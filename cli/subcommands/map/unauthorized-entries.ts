@@ -1,5 +1,5 @@
-// Shows "stranded" map entries, whose signers lack the right `write`, and writes those again that the user confirms. Nodes that hold the
-// map keep using such entries, but do not replicate them, so a new or restored holder would differ from the others.
+// Shows "stranded" map entries, whose signers lack the right `write`, and rewrites the entries that the user confirms. Nodes that hold the
+// map keep using stranded entries but do not replicate them, so a new or restored holder would have different contents.
 
 import type { Command } from 'commander'
 import { entryToJson, isInherited, viewMap } from '../../../json/maps.ts'
@@ -30,7 +30,7 @@ export interface DecisionSettings {
 
 /** The options of a review. */
 export interface Review extends DecisionSettings {
-  /** Undefined: only the entries of replaced devices are written again, and others are left alone. */
+  /** Prompts the user. If undefined, only the entries of replaced devices are rewritten, and other entries are left alone. */
   readonly questions: Questions | undefined
   /** Default: all maps that peers have open. */
   readonly maps?: readonly string[] | undefined
@@ -142,7 +142,7 @@ async function reviewMap(
   print(tableOfEntries(entries))
   const decision = await decide(context, review, map.name, entries)
   const { keepEntries = [], dropEntries = [] } = decision
-  // An allowed writer may have changed a key while the person was reading.
+  // Act only on entries that are unchanged since they were shown, because an allowed writer may have changed a key meanwhile.
   const shown = new Map(entries.map((entry) => [entry.key, versionOf(entry)]))
   const all = await map.review({ signal })
   const open = all.filter((entry) => !entry.isAllowed && shown.get(entry.key) === versionOf(entry))
@@ -154,7 +154,7 @@ async function reviewMap(
     )
     return false
   }
-  // Any decision keeps the deletions. They are signed again, because they would otherwise not reach a holder that was offline.
+  // Deletions are kept whatever the user decided. They are re-signed, because they would otherwise not reach a holder that was offline.
   const isDecided = (decision.keepEntries ?? decision.dropEntries) !== undefined
   const isKept = ({ key, value }: ReviewedEntry) =>
     value === undefined ? isDecided : isChosen(keepEntries, map.name, key)

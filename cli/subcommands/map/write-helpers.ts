@@ -122,7 +122,7 @@ export async function writeAll(
   signal.throwIfAborted()
 }
 
-/** Waits until the holders have saved the writes, and says which have. @param fields those of the JSON reply. @returns the exit code. */
+/** Waits until the holders have saved the writes, and prints their names. @param fields for the JSON reply. @returns the exit code. */
 export async function confirm(
   { signal, print, printJson, printError }: Visit,
   { map, isComplete }: { readonly map: SharedMap; readonly isComplete: boolean },

@@ -1,4 +1,4 @@
-// Holds back the next call of a method with oneAtATime while the program behind `lyre pipe` may still work on a cancelled one.
+// Delays the next call of a `oneAtATime` method while the program behind `lyre pipe` may still be working on a cancelled call.
 // The format is documented in docs/reference/pipe.md.
 
 import type { Lyre } from '../../../src/index.ts'
@@ -47,7 +47,7 @@ export class CancelledCalls {
     return this.#byMethod.has(name)
   }
 
-  /** An answer that is not the last one shows that the program still works on the call. */
+  /** A final answer unblocks the method. Any other answer restarts the timeout, because the program is still working on the call. */
   handleAnswer(id: unknown, isLast: boolean): void {
     const call = this.#byId.get(id)
     if (call === undefined) return
@@ -55,7 +55,7 @@ export class CancelledCalls {
     else call.endAt = this.#lyre.clock.now() + call.method.cancelTimeoutMs
   }
 
-  /** No more answers will come. */
+  /** Unblocks all methods. Call it when the program can send no more answers. */
   close(): void {
     for (const call of this.#byId.values()) this.#end(call)
   }

@@ -35,7 +35,7 @@ const UNREAD_BYTES_MAX = 67_108_864
 /** Memory limit for the stream values that callers have not yet pulled. */
 const UNSENT_BYTES_MAX = 8_388_608
 const METHODS_MAX = 1_024
-/** A third of the default timeout of a call, so that the next call has time left if the program does not answer a cancelled one. */
+/** How long a cancelled call may block its method. A third of the default call timeout, so that the next call has time left. */
 const CANCEL_TIMEOUT_MS = 10_000
 
 interface ServeFields {
@@ -79,7 +79,7 @@ export const SERVER_COMMANDS: Readonly<Record<string, Shape>> = {
   answer: { needed: { answer: COUNT }, optional: { value: ANY, error: ERROR, done: BOOLEAN } },
 }
 
-/** The node limits the calls that wait for an answer. This class limits what waits in the output and in streams. */
+/** Passes calls to the program, and its answers back. Limits unread call events and unsent stream values; the node limits open calls. */
 export class IncomingCalls {
   readonly #lyre: Lyre
   readonly #output: ProgramOutput
@@ -97,7 +97,7 @@ export class IncomingCalls {
     this.#cancelled = new CancelledCalls(lyre)
   }
 
-  /** @throws UsageError if the node serves it already. */
+  /** Starts serving a service. @throws UsageError if the node already serves it. */
   serve(fields: JsonLine): void {
     const {
       serve: service,
@@ -131,13 +131,13 @@ export class IncomingCalls {
     this.#output.write(line, this.#output.replies)
   }
 
-  /** Calls that are open can still be answered. */
+  /** Stops serving a service. Its open calls can still be answered. */
   withdraw(service: string): void {
     this.#served.get(service)?.stop()
     this.#served.delete(service)
   }
 
-  /** An answer to a call that has ended reaches no caller. @returns a promise if the next commands have to wait. @throws UsageError */
+  /** Forwards an answer to the caller, unless the call has ended. @returns a promise if later commands have to wait. @throws UsageError */
   answer(fields: JsonLine): Promise<undefined> | undefined {
     const { answer: id, value, error, done = true } = fields as unknown as AnswerFields
     if (id === 0 || id > this.#count) throw new UsageError(`no event "call" had the id ${id}`)

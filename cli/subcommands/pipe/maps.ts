@@ -33,7 +33,7 @@ export const MAP_COMMANDS = {
 
 /** Memory limit for map events that the program has not read. */
 const UNREAD_BYTES_MAX = 1_048_576
-/** How long a query waits for holders to send their stranded entries, those whose writers lack the right. */
+/** How long a query waits for holders to send their stranded entries, whose writers lack the right `write`. */
 const FETCH_MS = 10_000
 
 interface OpenMap {
@@ -100,7 +100,7 @@ export class PipeMaps {
     return { entries: map.entries(pattern).map(entryToJson), stranded, holders, isCaughtUp }
   }
 
-  /** Fetches the entries that no rule allows, but only if there may be some. This also syncs with a new holder. */
+  /** Fetches the entries that no access rule allows, but only if there may be some. This also syncs with a new holder. */
   async #unruledOf(open: OpenMap): Promise<ReviewedEntry[]> {
     const { holders, stranded } = open.map.status()
     const hasNews = this.#isMemory && holders.some((name) => !open.asked.includes(name))

@@ -70,7 +70,7 @@ export class OutgoingCalls {
   /** The open calls by id. A call without an id gets a symbol as its key. */
   readonly #open = new Map<CallId | symbol, AbortController>()
   readonly #memory = new MemoryLimit(OPEN_BYTES_MAX)
-  /** Full while any call is open. */
+  /** Counts open calls: this limit is full while any call is open, so ready() waits for all of them to end. */
   readonly #busy = new MemoryLimit(1)
   /** Whether a call has timed out waiting for free memory. Further calls then do not wait. */
   #isStalled = false

@@ -28,7 +28,7 @@ import { readByteLines } from '../../terminal/line-reader.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'
 import { PipeSession } from './session.ts'
 
-/** Memory limit for unread replies, and separately for unread events: a program that is blocked writing a command reads no events. */
+/** Memory limit for unread replies. Unread events are limited separately, because a program blocked in writing a command reads none. */
 const UNREAD_BYTES_MAX = 4_194_304
 /** At the end of input, slow peers have this long to read what is queued for them. */
 const LINGER_MS = 10_000
@@ -39,7 +39,7 @@ interface PipeSettings extends NodeSettings, JsonLimitSettings {
   readonly wantNothing?: boolean
 }
 
-/** What commands work on. */
+/** The state that executeInput() needs. */
 interface Pipe {
   readonly lyre: Lyre
   readonly session: PipeSession
@@ -48,7 +48,7 @@ interface Pipe {
   readonly signal: AbortSignal
 }
 
-/** Adds the flags of `lyre pipe`, and what it does. */
+/** Declares the flags and the action of `lyre pipe`. */
 export function declare(subcommand: Subcommand): void {
   withJsonLimit(withMetrics(withHeaders(withGroups(withName(subcommand)))), 'a command or a call')
     .option('--want <key>', 'get only the values of this key; room/* is a beginning', listed)
@@ -119,7 +119,7 @@ async function pipe(settings: PipeSettings, io: ProcessIo): Promise<number> {
   } finally {
     // Stop the node even if the input cannot be read.
     const stopped = session.stop()
-    // Calls write their last replies before the event `stop`, unless the reader is behind.
+    // Let the calls write their last replies before the `stop` event, unless too many replies are already unread.
     if (!replies.isFull) await stopped
     await lyre.stop(leaving.signal.aborted ? {} : { lingerMs: LINGER_MS, signal })
     input.destroy()
@@ -147,7 +147,7 @@ async function writeEvents(
   }
 }
 
-/** Executes the lines of the input. @returns false at its end, true after the command to stop or the signal. */
+/** Executes the input lines. @returns false at the end of input, true after a stop command or a signal. */
 async function executeInput(
   input: Readable,
   { lyre, session, replies, signal }: Pipe,
@@ -166,7 +166,7 @@ async function executeInput(
       if (ready !== undefined) await unlessAborted(ready, signal)
       if (signal.aborted) return true
     }
-    // A peer that does not read its messages exits after a while, which ends this wait.
+    // Backpressure. This cannot block forever, because a peer that does not read its messages exits after a while.
     await unlessAborted(lyre.drained(), signal)
   }
 }

@@ -14,9 +14,9 @@ export const PROBLEM_COMMANDS = {
   problems: { needed: { problems: TRUE } },
 }
 
-/** Begins or changes a problem. Without a text, it ends. @throws UsageError if a field is wrong. */
+/** Reports or updates a problem, or ends it if `text` is missing. @throws UsageError if a field is invalid. */
 export function report(lyre: Lyre, { report: code, text, ...options }: JsonLine): void {
-  // To end a problem, report it again and end that report: it replaces the one with the same code and subject.
+  // To end a problem, report it again and end the new report, which has replaced the old one with the same code and subject.
   const end = lyre.report(code as string, (text ?? '') as string, options as ReportOptions)
   if (text === undefined) end()
 }

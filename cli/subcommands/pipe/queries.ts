@@ -15,7 +15,7 @@ import type { FindOptions, Lyre } from '../../../src/index.ts'
 import { findServers, servers } from '../../../src/libraries/services/index.ts'
 import { completenessOf } from '../../shared/incomplete-results.ts'
 
-/** No warning is given if the program keeps running this long after a query, because it then sees the rest of the answer as events. */
+/** warnOfSnapshots() ignores queries older than this, because a program that kept running has seen the rest of the answer as events. */
 const POLL_MS = 5_000
 const { values, peers } = NODE_COMMANDS
 const optional = { complete: BOOLEAN, timeoutMs: DURATION }
@@ -41,7 +41,7 @@ export class Queries {
   readonly #signal: AbortSignal
   /** Whether the program has waited for all nodes, and so knows how to get a complete answer. */
   #hasWaited = false
-  /** The time of each kind of query, or undefined if it was made more than once. */
+  /** When each kind of query was made, or undefined if it was made more than once. */
   readonly #askedAt = new Map<string, number | undefined>()
 
   /** @param signal ends a wait. */

@@ -4,7 +4,7 @@ import type { MemoryLimit } from '../../../json/memory-limit.ts'
 
 /** Callbacks for the lifecycle of a call. */
 export interface ServedCallHandlers {
-  /** A value of its stream is on its way to the caller. */
+  /** A buffered stream value was taken for sending to the caller. */
   taken(): void
   /** The node has stopped reading the stream, possibly because it could not send a value. */
   left(): void
@@ -21,7 +21,7 @@ interface Unsent {
   next: Unsent | undefined
 }
 
-/** A result, an error, or a stream with its unsent values. */
+/** The program's answer to one call: a result, an error, or a stream that buffers its unsent values. */
 export class ServedCall {
   /** What the handler returns. */
   readonly result: Promise<unknown>
@@ -83,7 +83,7 @@ export class ServedCall {
     this.#finish({})
   }
 
-  /** The caller gets the error after the unsent values. It does nothing if the call is answered. */
+  /** Fails the call. The caller gets the error after any unsent values. Does nothing if the call is already answered. */
   fail(error: unknown): void {
     if (this.isAnswered) return
     this.#reject(error)

@@ -80,13 +80,13 @@ export class PipeSession {
     else this.#incoming.refuse(answer, error, !mayGoOn(line))
   }
 
-  /** The input has ended. Resolves when the answers are sent and the own calls have ended. */
+  /** Call it at the end of input. Resolves when the program's answers are sent, and its outgoing calls have ended. */
   async finish(): Promise<void> {
     if (!this.#signal.aborted) this.#queries.warnOfSnapshots()
     await Promise.all([this.#incoming.close(), this.#outgoing.ended()])
   }
 
-  /** Fails the own calls. Resolves when each has its last reply. */
+  /** Fails the program's outgoing calls. Resolves when each has its last reply. */
   async stop(): Promise<void> {
     this.#unwatch?.()
     this.#maps.stop()
@@ -155,7 +155,7 @@ export class PipeSession {
   }
 }
 
-/** Only an answer with the key `done` can be followed by more. An unknown key may be a misspelt `done`. */
+/** Whether more answers may follow this invalid one. That needs the key `done`, or an unknown key, which may be a misspelt `done`. */
 function mayGoOn(line: Uint8Array): boolean {
   const mentionsDone = Buffer.from(line.buffer, line.byteOffset, line.length).includes('"done"')
   return mentionsDone || hasOtherKey(line, ['answer', 'value', 'error'])

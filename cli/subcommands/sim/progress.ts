@@ -3,9 +3,9 @@
 import type { Writable } from 'node:stream'
 import { Bar } from '../../terminal/progress-line.ts'
 
-/** The first line comes after this time. Later ones come less often, so that a night's run does not fill a log. */
+/** The delay before the first progress line. Later lines come less often, so that an overnight run does not flood the log. */
 const LINE_GAP_MS = 30_000
-/** Some CI services end a job that is silent for ten minutes. */
+/** The longest interval between progress lines, because some CI services kill a job that is silent for ten minutes. */
 const LINE_GAP_MS_MAX = 300_000
 
 /** The progress of one command. */

@@ -141,7 +141,7 @@ export function speedOf(speed: number): string {
   return `${speed < 10 ? speed.toFixed(1) : figure(Math.round(speed))}x`
 }
 
-/** A share from 0 to 1. */
+/** Formats a fraction from 0 to 1 as a percentage. */
 export function percent(share: number): string {
   return `${Math.round(100 * share)} %`
 }
@@ -151,7 +151,7 @@ export function describeAirtime({ mean, peak }: Airtime): string {
   return `${percent(mean)} of the airtime, ${percent(peak)} in the busiest second`
 }
 
-/** The WiFi of a run and its load, if it had one. */
+/** A line about the WiFi of a run and its airtime. Empty if the run had no WiFi. */
 export function airLines({ plan: { wifi }, airtime }: AnyVerdict): string[] {
   return wifi && airtime ? [`  wifi    ${wifiLine(wifi)}: ${describeAirtime(airtime)}`] : []
 }

@@ -29,7 +29,7 @@ import type { SimSettings } from './settings.ts'
 import { barOf, describeTotals, totalsJson } from './summary.ts'
 import type { SeedReport, Subject } from './test-subject.ts'
 
-/** Exit codes, besides 2 for wrong use and those of signals. */
+/** The exit code for each result. In addition, 2 means a usage error, and signals have their usual codes. */
 const CODES: Readonly<Record<Exclude<Ending, 'interrupted'>, number>> = {
   passed: 0,
   stopped: 0,
@@ -165,7 +165,7 @@ export class SimRunner {
     return performance.now() - this.#beganAt
   }
 
-  /** Opens a pool for some work, and ends it. If the scenario is wrong, the JUnit report says so. */
+  /** Runs `work` with a worker pool, and then closes the pool. An error, such as an invalid scenario, also goes into the JUnit report. */
   async #withPool<Result>(
     count: number,
     totals: Totals,

@@ -21,7 +21,7 @@ export type ScenarioSource =
   | { readonly scenario: string; readonly settings: ScenarioSettings; readonly folder: string }
   | (SavedRun & { readonly replay: readonly string[] })
 
-/** A scenario, with one seed or many. */
+/** Tests a user's scenario, with one seed or many. */
 export class ScenarioSubject implements Subject {
   readonly scenario: string
   readonly isReplay: boolean

@@ -41,9 +41,9 @@ export interface SimSettings {
   readonly faults?: string
   readonly fidelity?: 'wire' | 'message'
   readonly wifi?: RunWifi
-  /** The program of a scenario whose copies are counted. */
+  /** The name of the scenario's program for which to measure how many copies one access point can carry. */
   readonly capacity?: string
-  /** The fault-free period in which the nodes have to converge, in milliseconds like `until` and `budget`. */
+  /** The fault-free period in which the nodes have to converge. It is in milliseconds, as are `until` and `budget`. */
   readonly calm?: number
   readonly json?: true
   /** A file, or true for standard output. */
@@ -69,7 +69,7 @@ export interface SimSettings {
   readonly strict?: true
   /** Milliseconds of CPU time after which a callback counts as an endless loop. */
   readonly hang?: number
-  /** The scenario of a replay, in place of the one that the file names. */
+  /** For a replay: overrides the scenario named in the repro file. */
   readonly scenario?: string
   readonly shrunk?: true
 }
@@ -268,7 +268,7 @@ export function readReproFile(file: string): unknown {
 }
 
 /**
- * The run of a workload's repro file. Another log level makes it a different run.
+ * Reads the run from a workload's repro file. If the log level is overridden, the recorded result no longer applies.
  * @throws UsageError if the file is not a repro file.
  */
 export function runOfFile(
@@ -295,7 +295,7 @@ export function runOfFile(
   return { plan, replay, recorded: { invariant, digest } }
 }
 
-/** Reads no more than the limit, also of a pipe or a device, whose size is unknown. */
+/** Reads a file, and fails beyond REPRO_BYTES_MAX. This also works for pipes and devices, whose size is unknown. */
 function bytesOf(path: string): Uint8Array {
   const bytes = Buffer.alloc(REPRO_BYTES_MAX + 1)
   const file = openSync(path, 'r')

@@ -27,7 +27,7 @@ import { WorkloadSubject } from './workload.ts'
 /** The flags that only apply to a single run. */
 const SINGLE_RUN_FLAGS = ['seed', 'trace', 'traceZre', 'log', 'until', 'web'] as const
 
-/** Adds the flags of `lyre sim` and of `lyre sim replay`, and what they do. */
+/** Declares the flags and the actions of `lyre sim` and of `lyre sim replay`. */
 export function declare(subcommand: Subcommand): void {
   withChoice(subcommand, ['seeds'], SINGLE_RUN_FLAGS)
   withChoice(subcommand, [ARGUMENTS], WORKLOAD_FLAGS)
@@ -73,7 +73,7 @@ Examples:
   again.setAction(replay)
 }
 
-/** @throws UsageError */
+/** The action of `lyre sim`. @throws UsageError */
 function simulate(settings: SimSettings, io: ProcessIo, file: string | undefined): Promise<number> {
   const { repro } = settings
   if (settings.capacity !== undefined) {
@@ -120,7 +120,7 @@ function scenarioOf(scenario: string, settings: SimSettings): ScenarioSubject {
   return new ScenarioSubject({ scenario, settings: scenarioSettingsOf(settings), folder })
 }
 
-/** @throws UsageError */
+/** The action of `lyre sim replay`. @throws UsageError */
 function replay(settings: SimSettings, io: ProcessIo, file: string): Promise<number> {
   const json = readReproFile(file)
   const { scenario } = settings

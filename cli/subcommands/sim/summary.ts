@@ -16,7 +16,7 @@ interface End {
 /** How many interrupted runs the summary names. */
 const SHOWN_MAX = 20
 
-/** The share that is done, and the texts of the progress bar. */
+/** The completed fraction and the labels for the progress bar. */
 export function barOf(
   totals: Totals,
   wallMs: number,
@@ -76,7 +76,7 @@ export function describeTotals(
   return lines.join('\n')
 }
 
-/** The report for a program: the keys of a single run as far as possible, and counts. */
+/** The summary as JSON. It has the same keys as the result of a single run where possible, plus counts. */
 export function totalsJson(totals: Totals, { subject, isInterrupted, wallSeconds }: End): JsonLine {
   const { seeds, events, steps, digest, of, ran, twice, passed, missed } = totals
   const virtualSeconds = totals.virtualMs / 1_000

@@ -12,7 +12,7 @@ export interface SeedReport {
   readonly json: JsonLine
 }
 
-/** Makes the runs of one command, and reports their results. */
+/** A workload or a scenario under test: creates the job for each seed, and reports the results. */
 export interface Subject {
   /** The path of the scenario. Undefined for a workload. */
   readonly scenario: string | undefined

@@ -15,7 +15,7 @@ import type { SeedReport, Subject } from './test-subject.ts'
 /** How many seeds with the same result are described in text. All of them still get a repro file and a line of JSON. */
 const DESCRIBED_MAX = 10
 
-/** A workload, with one seed or many. */
+/** Tests one of Lyre's own workloads, with one seed or many. */
 export class WorkloadSubject implements Subject {
   readonly scenario = undefined
   readonly isReplay: boolean
@@ -62,7 +62,7 @@ export class WorkloadSubject implements Subject {
     return { text, json: jsonOf(run, outcome, repro) }
   }
 
-  /** Writes a repro file for a failed run. It repeats the run of the seed, and with --shrunk the smaller one. @returns its path. */
+  /** Writes a repro file for a failed run. The file holds the original run, and any shrunk run for --shrunk. @returns the file's path. */
   #save({ replay, options }: PlannedRun, outcome: Outcome<Verdict>): string | undefined {
     if (outcome.type !== 'ended' || this.#folder === undefined) return undefined
     const { verdict } = outcome

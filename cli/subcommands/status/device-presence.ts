@@ -9,7 +9,7 @@ export interface DeviceRow extends Omit<Device, 'via'> {
   readonly state: 'here' | 'missing' | 'away'
 }
 
-/** Undefined without a device key. */
+/** The device list, or undefined if the node has no device key. */
 export function listingOf(lyre: Lyre): DeviceListing | undefined {
   return hasDevices(lyre) ? devices(lyre).list() : undefined
 }

@@ -12,7 +12,7 @@ export interface Row {
   readonly name: string
   /** Null if it is missing. */
   readonly uuid: string | null
-  /** For a missing node, the device that the list names for it. */
+  /** For a missing node: the device that should run it, according to the device list. */
   readonly device?: Device
   /** `unknown`: it does not support status reports. `pending`: it has not answered. */
   readonly state: 'ok' | 'warning' | 'problem' | 'missing' | 'pending' | 'unknown'
@@ -38,11 +38,11 @@ export interface Survey {
 const ABSENT = { uuid: null, uptimeMs: null, version: null, lyreVersion: null, omittedCount: 0 }
 /** The states of a node that was discovered, but has not entered yet. */
 const APPROACHING: readonly string[] = ['discovered', 'dialling', 'greeted']
-/** Identifies a node that the device list refuses. It is not a member, so it does not count as missing. */
+/** Marks the `unreachable` reason of a node that the device list refuses. That node is not a member, so it does not count as missing. */
 const LOCKED_OUT = 'the list of devices refuses'
 const NAMES_MAX = 5
 
-/** @param expected the names or uuids that have to be here. @param optional the devices and roles that need not be. */
+/** @param expected the names or uuids of nodes that must be online. @param optional the devices and roles that may be offline. */
 export function surveyOf(
   lyre: Lyre,
   all: readonly PeerStatus[],
@@ -98,7 +98,7 @@ export function surveyOf(
   return { isWell, doubts, nodes, causes: sharedCausesOf(nodes), ...(devices && { devices }) }
 }
 
-/** A stricter isCalled(), because any device can claim a stable id, or generate uuids until one has the wanted prefix. */
+/** A stricter matchesPeer(), because any device can claim a stable id, or generate uuids until one has the wanted prefix. */
 function isProvablyCalled({ name, uuid }: Peer, word: string): boolean {
   if (word === name || word === uuid) return true
   return word.startsWith(`${name}#`) && matchesPeer({ name, uuid }, word)
@@ -154,7 +154,7 @@ function doubtsOf(
     .filter(({ unreachable }) => !unreachable?.includes(LOCKED_OUT))
   if (unmet.length > 0)
     doubts.push(`no contact yet with ${listOf(unmet.map(({ endpoint }) => endpoint))}`)
-  // Also compare peer counts, because older versions send no member lists, and a list does not count for nodes behind a gateway.
+  // Also compare peer counts, because member lists are not sent by older versions, and do not apply to nodes behind a gateway.
   const widest = all.reduce((one, other) => (other.peerCount > one.peerCount ? other : one))
   const moreCount = widest.peerCount + 1 - all.length
   if (moreCount > unmet.length + absent.length)

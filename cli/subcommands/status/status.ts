@@ -37,7 +37,7 @@ interface StatusSettings extends NodeSettings, WaitSettings {
   readonly watch?: true
   /** Acknowledge the reports of lost data, which clears them. */
   readonly acknowledge?: true
-  /** --wait, if it was typed. Otherwise the search takes as long as a slow network needs. */
+  /** The value of --wait, only if the user gave it. Otherwise the search may take as long as a slow network needs. */
   readonly searchMs?: number
 }
 
@@ -58,7 +58,7 @@ const UNITS = [
   ['min', 60_000],
 ] as const
 
-/** Adds the flags of `lyre status`, and what it does. */
+/** Declares the flags and the action of `lyre status`. */
 export function declare(subcommand: Subcommand): void {
   subcommand
     .option(

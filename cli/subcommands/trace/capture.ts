@@ -8,7 +8,7 @@ import { UsageError, type WireEvent, type ZreMessage } from '../../../src/index.
 import { type Damage, readEntries } from '../../shared/ndjson-reader.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 
-/** The fields of every line except the first. */
+/** The fields shared by all lines of a capture, except its header line. */
 interface Moment {
   readonly time: number
   readonly node: string
@@ -25,7 +25,7 @@ export type Captured =
       readonly sequence: number
       /** Bytes of all frames. */
       readonly bytes: number
-      /** Bytes of each frame behind the header. */
+      /** The size of each content frame, in bytes. */
       readonly frames: readonly number[]
       /** The first bytes of these frames, up to the limit of --content. */
       readonly content?: readonly JsonFrame[]
@@ -47,7 +47,7 @@ const VERSION = 1
 const LINE_BYTES_MAX = 8_388_608
 const NAME_LENGTH_MAX = 255
 
-/** The first line of a file. */
+/** The header line of a capture file. */
 export function captureHead(contentBytes: number): string {
   return formatLine({ lyre: 'trace', version: VERSION, contentBytes })
 }
@@ -90,7 +90,7 @@ export function captureLine(line: Captured): string {
 }
 
 /**
- * Reads a file line by line. It also reads the output of `--json`, which has no first line of its own.
+ * Reads a capture file line by line. It also accepts the output of `--json`, which has no header line.
  * @param damaged called for each line that is skipped.
  * @throws UsageError if the file is not a capture, or has an unknown version.
  */
@@ -128,7 +128,7 @@ export async function* readCapture(
   throw new UsageError(`${file} is not a capture of lyre trace: ${why}`)
 }
 
-/** Recognizes the first line of a file. @throws UsageError if it has another version. */
+/** Recognizes the header line of a capture. @throws UsageError if it has another version. */
 function headOf(file: string, line: unknown): 'head' | undefined {
   const { lyre, version } = (line ?? {}) as JsonLine
   if (lyre !== 'trace') return undefined

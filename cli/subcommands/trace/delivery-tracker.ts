@@ -7,7 +7,7 @@ import type { Delivery } from './diagram.ts'
 
 /** How many sent messages are tracked until their arrival or confirmation. */
 const OPEN_MAX = 65_536
-/** How many tracked messages can share a sequence number, which restarts with each connection. */
+/** How many tracked messages may share a sequence number. Numbers repeat, because they restart with each connection. */
 const ALIKE_MAX = 16
 
 /** Works in two passes over a capture: learn() for all lines, then of() for each. A line has the same index in both. */
@@ -15,7 +15,7 @@ export class DeliveryTracker {
   readonly #nodes = new Recent<string, true>(OPEN_MAX)
   /** Sent messages that have not arrived, oldest first. */
   readonly #underway = new Recent<string, { index: number; time: number }[]>(OPEN_MAX)
-  /** The index of the last message with each sequence, on each connection. */
+  /** The line index of the last message sent, by connection and sequence number. */
   readonly #sent = new Recent<string, number>(OPEN_MAX)
   /** The index of the last confirmed message of each connection. */
   readonly #confirmed = new Recent<string, number>(OPEN_MAX)
@@ -45,7 +45,7 @@ export class DeliveryTracker {
     }
   }
 
-  /** @returns `told` if the line should be skipped, because it is drawn as part of another one. */
+  /** The delivery of a line's message. @returns `told` if the line should be skipped, because another line already shows it. */
   of(line: Captured, index: number): Delivery | 'told' {
     if (line.type !== 'message') return line.type === 'confirmed' ? 'told' : {}
     const tookMs = this.#tookMs[index] ?? Number.NaN

@@ -60,7 +60,7 @@ export class Participants {
 /** The outcome of a message, from the records of the other node and from confirmations. */
 export interface Delivery {
   readonly confirmed?: boolean
-  /** The time until it arrived, or null if it did not. */
+  /** How long the message took to arrive, or null if it was lost. */
   readonly tookMs?: number | null
 }
 

@@ -48,11 +48,11 @@ interface ShowSettings extends Choice {
   readonly json?: true
 }
 
-/** Events that wait for a slow reader. More are only counted, because a node must not wait for a terminal. */
+/** Limit for the events queued for a slow reader. Further events are only counted, because the node must not block on the terminal. */
 const WAITING_MAX = 10_000
 const WAITING_BYTES_MAX = 33_554_432
 
-/** Adds the flags of `lyre trace` and of `lyre trace show`, and what they do. */
+/** Declares the flags and the actions of `lyre trace` and of `lyre trace show`. */
 export function declare(subcommand: Subcommand): void {
   subcommand.usage('[options] | show [options] <file>')
   withPeers(withGroups(withName(subcommand)))

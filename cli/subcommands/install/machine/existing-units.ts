@@ -1,4 +1,4 @@
-// Finds the units of an application, and keeps the settings of those that were written by hand.
+// Finds an application's existing systemd units, and preserves the settings of hand-written ones.
 
 import { existsSync, lstatSync } from 'node:fs'
 import { TEXT_OPTIONS, type TextOption } from '../../../../src/node/flag-options.ts'
@@ -9,9 +9,9 @@ import { GENERATED_HEADER, updatesUnitOf } from './systemd-units.ts'
 /** A unit with a name that the application uses. */
 export interface FoundUnit {
   readonly name: string
-  /** Its own text, or that of its template. */
+  /** The text of the unit file, or of its template if it has no file. */
   readonly text: string
-  /** `hand`: a person wrote it for this application. `other`: it is about something else. */
+  /** `hand`: a person wrote the unit for this application. `other`: the unit belongs to another program. */
   readonly author: 'install' | 'hand' | 'other'
 }
 
@@ -21,7 +21,7 @@ const NETWORK_FLAGS: readonly TextOption[] = Object.values(TEXT_OPTIONS).filter(
   ({ option }) => !['name', 'state', 'remember', 'networkKey', 'deviceKey'].includes(option),
 )
 
-/** The units in /etc, also enabled instances of a template, which comes last. */
+/** Finds the application's units in /etc, including enabled instances of a template. The template itself is sorted last. */
 export function findUnits(machine: Machine, app: string): FoundUnit[] {
   const template = `${app}@.service`
   const names = new Set([...machine.list(UNITS), ...machine.list(ENABLED)])
@@ -33,7 +33,7 @@ export function findUnits(machine: Machine, app: string): FoundUnit[] {
       const fallback = name.includes('@') ? machine.read(`${UNITS}/${template}`) : undefined
       const text = machine.read(`${UNITS}/${name}`) ?? fallback
       if (text === undefined) return []
-      // A power cut has emptied such a file. A link to /dev/null is a mask.
+      // An empty unit file was truncated by a power cut, unless it is a symlink: a link to /dev/null masks the unit.
       const isEmptied =
         text === '' &&
         !lstatSync(machine.at(`${UNITS}/${name}`), { throwIfNoEntry: false })?.isSymbolicLink()
@@ -47,7 +47,7 @@ function authorOf(app: string, text: string): FoundUnit['author'] {
   return text.includes(`${APPS}/${app}`) || text.includes(`lyre fetch ${app} `) ? 'hand' : 'other'
 }
 
-/** @throws Error if the installation would replace or hide what belongs to another program. */
+/** @throws Error if the installation would replace or shadow a unit or state folder of another program. */
 export function refuseForeign(machine: Machine, app: string, found: readonly FoundUnit[]): void {
   const has = (path: string): boolean => existsSync(machine.at(path))
   const packaged = ['/usr/lib', '/lib'].flatMap((top) =>
@@ -96,7 +96,7 @@ function programOf(app: string, { name: unit, text }: FoundUnit): Program {
   return index < 0 ? { name } : { name, command: [file.slice(folder.length), ...args] }
 }
 
-/** Saves a hand-written unit before it is replaced or removed. @param staying whether its other settings go into a drop-in. */
+/** Backs up a hand-written unit before it is replaced or removed. @param staying whether to keep its custom settings in a drop-in. */
 export async function preserve(
   machine: Machine,
   app: string,

@@ -1,5 +1,5 @@
-// The steps of an installation on the machine itself. Each is atomic, and their order lets a power cut leave services that run:
-// new units stay inactive until one rename switches the generation, and units that are no longer needed become inactive with it.
+// The installation steps that run on the target machine. Each is atomic, and they are ordered so that working services survive a power cut:
+// a single rename switches the generation, which activates the new units and deactivates the obsolete ones.
 
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -51,7 +51,7 @@ export interface Findings {
   readonly units: readonly Omit<FoundUnit, 'text'>[]
 }
 
-/** A marker file. It is missing if a later run has deleted the received files. */
+/** A marker file in the folder of received files. If it is missing, a later run of the installer has deleted those files. */
 const BEGUN = '.begun'
 const PLACES = [APPS, KEYS, UNITS, '/var/lib']
 /** Matches the folders that one run of the installer creates. */
@@ -83,7 +83,7 @@ export class Installer {
     this.#installFolder = `${INSTALLATIONS}/${app}`
   }
 
-  /** Changes nothing. @throws Error if the name of the application is taken. */
+  /** Inspects the machine without changing it. @throws Error if another program uses the application's name. */
   async look(): Promise<Findings> {
     const [machine, app] = [this.#machine, this.#app]
     const found = findUnits(machine, app)
@@ -102,7 +102,7 @@ export class Installer {
 
   async receive(pieces: readonly Piece[]): Promise<void> {
     this.#prepared ??= this.#locked(async () => {
-      // A run that was interrupted has left its files, and the SD card may have no space for another copy.
+      // First delete the files of interrupted runs, because the SD card may have no space for another copy.
       await this.#tidy()
       await this.#machine.write(`${this.#incoming}/${BEGUN}`, '')
     })
@@ -159,14 +159,14 @@ export class Installer {
         this.#services = new Services(machine, [...units.keys()])
         await this.#services.restart()
       }
-      // With --local, this process may run from the former generation, and still load parts of it.
+      // Skip the cleanup if this process runs from the former generation (with --local), because it may still load files from there.
       if (!machine.options.lyre.startsWith(this.#installFolder)) await this.#tidy()
 
       return warnings
     })
   }
 
-  /** Waits until the services have started. @returns the addresses of the machine. @throws Error if one ends. */
+  /** Waits until the services have started. @returns the machine's IP addresses. @throws Error if a service exits. */
   async settle(): Promise<string[]> {
     await this.#services?.settle()
     return Object.values(networkInterfaces()).flatMap((all = []) =>
@@ -194,7 +194,7 @@ export class Installer {
     })
   }
 
-  /** Removes what an unfinished run has written for itself. */
+  /** Deletes this run's received files, and its generation unless that has become the current one. */
   async close(): Promise<void> {
     const isCurrent = (await this.#machine.targetOf(currentOf(this.#app))) === this.#id
     await this.#machine.remove(this.#incoming)
@@ -243,8 +243,8 @@ export class Installer {
   }
 
   /**
-   * The state lies in /var/lib/private. For a single program, systemd makes /var/lib/APP a link to it, and for named ones a folder of
-   * links. It fails if it finds the other kind.
+   * Removes /var/lib/APP if it has the wrong form, on which systemd would fail. For a single program, systemd expects a symlink into
+   * /var/lib/private, where the state is stored. For named programs, it expects a folder of such links.
    */
   async #unlinkState({ programs }: Settings): Promise<void> {
     const machine = this.#machine
@@ -286,7 +286,7 @@ export class Installer {
     return !['', 'offline', 'unknown'].includes(output.trim())
   }
 
-  /** The lock is an abstract socket, which ends with its process, so no power cut leaves one behind. */
+  /** Runs `act` under a lock. The lock is an abstract socket, which disappears with its process, so a power cut leaves no stale lock. */
   async #locked<Result>(act: () => Promise<Result>): Promise<Result> {
     const name = createHash('sha256').update(this.#machine.at(this.#installFolder)).digest('hex')
     const lock = createServer().listen(`\0lyre-install-${name}`)

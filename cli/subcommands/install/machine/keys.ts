@@ -11,11 +11,11 @@ export interface PublicKeys {
   readonly network: string | undefined
   /** Undefined unless the machine has been admitted. */
   readonly device: string | undefined
-  /** The key of an admission that was interrupted. The owner may have listed it already. */
+  /** The device key from an interrupted admission. The owner may already have added it to the device list. */
   readonly offered?: string | undefined
 }
 
-/** What the owner shows during a pairing. */
+/** The code and the name that the owner's machine shows during a pairing. */
 export interface PairingCode {
   readonly code: string
   readonly from: string
@@ -35,7 +35,7 @@ export function publicKeysOf(machine: Machine): PublicKeys {
   }
 }
 
-/** @param isOfOtherNetwork whether a device key of the machine would now be wrong. */
+/** Saves the network key. @param isOfOtherNetwork whether the machine's device key belongs to another network, and is moved aside. */
 export async function saveKey(
   machine: Machine,
   text: string,
@@ -50,7 +50,7 @@ export async function saveKey(
   saveNetworkKey(machine.at(NETWORK_KEY), NetworkKey.parse(text))
 }
 
-/** Becomes a device by an ordinary pairing, so the secret key is made here and never leaves. */
+/** Admits this machine as a device through an ordinary pairing, so that its secret key is generated here and never transmitted. */
 export async function join(
   machine: Machine,
   { code, from }: PairingCode,
@@ -73,7 +73,7 @@ export async function join(
 /** Lets the services and the user read the keys. */
 export async function shareKeys(machine: Machine): Promise<void> {
   const { user } = machine.options
-  // A power cut can leave a lock file of groupadd behind, which then refuses to run. systemd-sysusers has none.
+  // Prefer systemd-sysusers, because groupadd refuses to run if a power cut has left its lock file behind.
   const add = async (line: string, ...fallback: [string, ...string[]]): Promise<void> => {
     const { isOk } = await machine.attempt('systemd-sysusers', '--inline', line)
     if (!isOk) await machine.run(...fallback)

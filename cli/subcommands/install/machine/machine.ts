@@ -1,4 +1,4 @@
-// The machine on which the installer runs: the places of an installation, and the calls that read and change them.
+// The machine on which the installer runs: the paths of an installation, and the operations that read and change them.
 
 import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -25,13 +25,13 @@ export interface Outcome {
   readonly errors: string
 }
 
-/** What the installer needs of its process. */
+/** The environment of the installer process. */
 export interface MachineOptions {
   /** The folder that stands for `/`. Empty for the real one. */
   readonly root: string
   /** The real path of Node.js. */
   readonly node: string
-  /** The folder of the package of Lyre that runs. */
+  /** The folder of the running Lyre package. */
   readonly lyre: string
   /** The user who has called sudo. */
   readonly user: string | undefined
@@ -54,7 +54,7 @@ export function runCommand(command: string, args: readonly string[]): Promise<Ou
   })
 }
 
-/** All paths are those of the machine, without `root`. Each change is atomic, and on the disk when it resolves. */
+/** File and command access to the machine. Paths omit the `root` prefix. Each change is atomic, and durable once it resolves. */
 export class Machine {
   readonly options: MachineOptions
 

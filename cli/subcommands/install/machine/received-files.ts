@@ -1,4 +1,4 @@
-// Writes the files of a version, which arrive in pieces, into a folder. installVersion() copies them from there, so they need no sync.
+// Writes the files of a version, which arrive in pieces, into a staging folder. They need no fsync, because installVersion() copies them.
 
 import {
   appendFileSync,
@@ -36,7 +36,7 @@ export function writePieces(folder: string, pieces: readonly Piece[]): void {
   }
 }
 
-/** Dates are part of a version's id, and the folders and links got theirs from this machine. Without them, all machines show one id. */
+/** Zeroes the timestamps of folders and symlinks. Timestamps are part of a version's id, which should be the same on all machines. */
 export function clearDates(folder: string): void {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name)

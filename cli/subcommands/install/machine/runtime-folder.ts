@@ -1,5 +1,5 @@
-// A generation is a folder with all that an installation needs beside the application: Lyre, Node.js, the settings and the scripts.
-// The link `current` leads to one that is complete and on the disk.
+// A generation is a folder with everything that an installation needs besides the application: Lyre, Node.js, the settings and the scripts.
+// The symlink `current` always points to a complete, synced generation.
 
 import { statSync } from 'node:fs'
 import { chmod, copyFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
@@ -43,7 +43,7 @@ export function variablesOf(machine: Machine, app: string, settings: Settings): 
   return [...new Map([...defaultsOf(machine, app), ...settings.variables])]
 }
 
-/** Whether the services need a copy of Node.js, as of one that nvm has put into a home folder. */
+/** Whether Node.js has to be copied because the services cannot use it in place, as when nvm installed it in a home folder. */
 export function needsCopyOfNode({ options: { node } }: Machine): boolean {
   const isOpen = (path: string): boolean =>
     (statSync(path).mode & 0o001) !== 0 && (dirname(path) === path || isOpen(dirname(path)))
@@ -76,13 +76,13 @@ export async function writeGeneration(
   )
   for (const [name, from] of ownFiles(lyre)) await put(`lyre/${name}`, await readFile(from))
   for (const unit of unitsOf(installation).keys()) await put(`units/${unit}`, '')
-  // Variables may have passwords.
+  // Only root may read these two files, because variables may contain passwords.
   await put('settings.json', `${JSON.stringify(settings, undefined, 2)}\n`, 0o600)
   await put('variables', variablesFile(variables), 0o600)
   await put('trial.sh', trialScript(installation))
   await put('data.sh', dataScript(app))
   await put('lyre.sh', commandScript(app, shared), 0o755)
-  // The unit of an invited machine names this script until a later installation has replaced that unit.
+  // Always write this script, because the unit of an invited machine refers to it until a later installation replaces that unit.
   await put('join.sh', joinScript(app))
   if (needsCopyOfNode(machine)) {
     await copyFile(node, `${folder}/node`)

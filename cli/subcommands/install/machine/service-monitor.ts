@@ -1,4 +1,5 @@
-// Watches the services of a new installation. systemd calls a program active while it still loads, and restarts it after a crash.
+// Checks that the services of a new installation start and keep running. The state `active` does not prove that: systemd reports it while a
+// program is still loading, and restarts a program that crashes.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Machine } from './machine.ts'
@@ -49,7 +50,7 @@ export class Services {
     }
   }
 
-  /** @returns the ids of the processes. @throws Error with the end of its journal if one has ended. */
+  /** Checks that all units are still running. @returns their pids. @throws Error with the last journal lines if a unit has exited. */
   async check(): Promise<string[]> {
     const pids: string[] = []
     for (const unit of this.#units) {
@@ -65,7 +66,7 @@ export class Services {
 
   /** The last lines of the journal, with a heading. */
   async journal(units = this.#units): Promise<string> {
-    // Older entries may have later dates, because a clock without a battery goes back at each boot.
+    // Show only this boot: entries of earlier boots may have later dates, because a clock without a battery goes back at each boot.
     const flags = ['--boot', '--quiet', '--no-pager', '--output=cat', `--lines=${JOURNAL_LINES}`]
     await this.#machine.attempt('journalctl', '--sync')
     const named = units.map((unit) => `--unit=${unit}`)

@@ -1,9 +1,9 @@
-// The texts of the systemd units, and of the scripts that they and people run.
+// Generates the systemd units, and the shell scripts that the units and users run.
 
 import { commandOf, type Program, type Settings, type Variable } from '../settings.ts'
 import { APPS, currentOf, INVITATION, KEY_GROUP, NETWORK_KEY } from './machine.ts'
 
-/** What the texts depend on. */
+/** The inputs for generating the units and scripts. */
 export interface Installation {
   readonly app: string
   readonly settings: Settings
@@ -27,7 +27,7 @@ export function updatesUnitOf(app: string): string {
   return `${app}-updates.service`
 }
 
-/** The units by their names. That of the updates comes last. */
+/** The text of each unit, by name. The updater's unit comes last. */
 export function unitsOf(installation: Installation): Map<string, string> {
   const { app, settings } = installation
   const units = settings.programs.map(
@@ -39,7 +39,7 @@ export function unitsOf(installation: Installation): Map<string, string> {
 function programUnit({ app, settings, groups }: Installation, program: Program): string {
   const [file, ...args] = commandOf(program, settings)
   const state = program.name === '' ? app : `${app}/${program.name}`
-  // The working folder has no links in its path, so a program finds itself in process.argv[1].
+  // Use a relative path. The working folder is resolved without symlinks, so process.argv[1] matches the program's real path.
   const words = [`./${file}`, ...args].map(unitWord)
   return unit(app, unitOf(app, program), `Lyre program ${state}`, [
     `ExecStartPre=+/bin/sh ${currentOf(app)}/data.sh`,
@@ -139,7 +139,7 @@ done
 `
 }
 
-/** Gives the paths of `lyre deploy --data` to the user of the programs, who is known only once one starts. All else stays root's. */
+/** A script that chowns only the `lyre deploy --data` paths to the programs' dynamic user, who is unknown until a program starts. */
 export function dataScript(app: string): string {
   return `home=$(readlink ${APPS}/${app})
 data=${APPS}/\${home%%/*}/data
@@ -157,7 +157,7 @@ exec "$@"
 `
 }
 
-/** The command `lyre` for shells. @param variables those that choose the network. */
+/** The wrapper script that provides the `lyre` command in shells. @param variables the variables that select the network. */
 export function commandScript(app: string, variables: readonly Variable[]): string {
   const defaults = [['LYRE_KEY_FILE', NETWORK_KEY] as const, ...variables].map(
     ([name, value]) => `[ -n "$${name}" ] || export ${name}=${shellWord(value)}`,
