@@ -1,4 +1,4 @@
-// Creates nodes on this machine. It is apart from index.ts, so that the bundle of a program that needs only a node can leave out the rest.
+// Creates nodes on this machine. Separate from index.ts, so that a bundler can omit the other exports if a program needs only a node.
 
 import { systemHost } from './host/system/index.ts'
 import { startAsProgram } from './host/system/signal-handling.ts'
@@ -21,7 +21,7 @@ export function createLyre(options: LyreOptions = {}): Lyre {
 /**
  * Creates and starts the node of a program. Unlike createLyre(), it behaves as the command `lyre` does:
  * - Variables such as `LYRE_NAME`, `LYRE_INTERFACE`, `LYRE_PORT`, `LYRE_STATE` and `LYRE_KEY_FILE` replace the options.
- * - Without a key in either, it uses that of `lyre secure` if there is one. With `LYRE_OPEN=1`, only the option gives a key.
+ * - If no variable or option gives a key, it uses the key saved by `lyre secure`, if any. With `LYRE_OPEN=1`, only the option gives a key.
  * - It prints warnings to standard error, unless the program has a handler for `warning`.
  * - SIGINT, SIGTERM and SIGHUP stop the node. The process then ends, after two more seconds at the latest. If the stop takes
  *   more than a second, another signal ends the process at once.
@@ -40,9 +40,9 @@ export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
 }
 
 /**
- * Reads a key file, or CZMQ's pair of files. If the time of a former key is over, it is removed from the file.
+ * Reads a key file, or CZMQ's pair of files. A former key that is no longer accepted is removed from the file.
  * @returns undefined if the file is absent.
- * @throws UsageError if it has no key or cannot be reached, as behind a link that leads nowhere.
+ * @throws UsageError if the file has no key or cannot be reached, as behind a dangling link.
  */
 export function readNetworkKey(path: string): NetworkKey | undefined {
   return readKeyFile(systemHost, path)

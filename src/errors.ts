@@ -2,7 +2,7 @@
 
 import { hideSecrets } from './base/secret-redaction.ts'
 
-/** The base class of all errors of Lyre. They never repeat a key or a token, also not in their cause. */
+/** The base class of all Lyre errors. They never contain a key or a token, not even in their `cause`. */
 export abstract class LyreError extends Error {
   /** The kind of error, for programs. The message may change, but the code does not. */
   abstract readonly code: string
@@ -13,7 +13,7 @@ export abstract class LyreError extends Error {
   }
 }
 
-/** System errors repeat the argument of the failed call in `message`, `stack`, `path`, `dest` or `hostname`. */
+/** Redacts a system error, which repeats the failed call's argument in `message`, `stack`, `path`, `dest` or `hostname`. */
 function hideSecretsIn(cause: unknown): void {
   if (typeof cause !== 'object' || cause === null) return
   for (const name of Object.getOwnPropertyNames(cause)) {

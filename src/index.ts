@@ -1,4 +1,4 @@
-// The exports of the package `lyre`, on the network of this machine.
+// The exports of the package `lyre`. They use this machine's real network, not a simulated one.
 
 import type { LogFields, LogLevel } from '../protocol/log/log.ts'
 import { refuseUnknownOptions, warnOfUnknownOptions } from './base/unknown-options.ts'
@@ -214,9 +214,9 @@ export async function createNetworkKey(): Promise<NetworkKey> {
 }
 
 /**
- * Draws a new key for a sealed network. Members that stay need it too.
+ * Generates a replacement key for a sealed network. All members that are to stay in the network need the new key.
  * @param options `acceptFormerMs`: how long nodes with the new key still talk with nodes that have the former one, in
- * milliseconds. With 0, the new key has nothing of the former one. Default: 604,800,000 (7 days).
+ * milliseconds. With 0, the new key does not include the former key. Default: 604,800,000 (7 days).
  */
 export async function replaceNetworkKey(
   key: NetworkKey,
@@ -288,9 +288,9 @@ export function saveNetworkKey(path: string, key: NetworkKey): void {
 }
 
 /**
- * Replaces a small file, and returns when it is on the disk. Only this user can read a new file. An existing one keeps its links, its
+ * Replaces a small file, and returns when it is on the disk. Only this user can read a new file. An existing file keeps its links, its
  * owner and its mode, but is never left readable for everybody.
- * @throws UsageError if the file cannot be written. It has its old text then.
+ * @throws UsageError if the file cannot be written. The file then keeps its old text.
  */
 export function savePrivateFile(path: string, text: string): void {
   const { folder, name } = placeOf(systemHost.storage, path)

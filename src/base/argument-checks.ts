@@ -11,7 +11,7 @@ export interface NumberRange {
   readonly max?: number | undefined
 }
 
-/** Undefined passes. */
+/** Checks that an option has the given type or is undefined. */
 export function checkType<Value>(
   option: string,
   value: Value,
@@ -21,7 +21,7 @@ export function checkType<Value>(
   throw new UsageError(`${option} has to be a ${type}, not ${shown(value, type)}`)
 }
 
-/** A string that fits into a field of ZRE. */
+/** Checks that an option is a string short enough for a ZRE string field. */
 export function checkText(option: string, value: string): string {
   if (typeof value === 'string' && fits(value, TEXT_BYTES_MAX)) return value
   const found = typeof value === 'string' ? `one of ${utf8(value).length}` : shown(value)
@@ -40,19 +40,19 @@ export function checkNumber(option: string, value: number, range: NumberRange): 
   throw outside(range, `${option} has to be a number`, value)
 }
 
-/** An object with named properties. The entries of a Map or an array would be ignored. */
+/** Checks that an option is an object with named properties. Rejects Maps and arrays, because their entries would be ignored. */
 export function checkObject<Value extends object>(option: string, value: Value): Value {
   if (typeof value === 'object' && value !== null && !(Symbol.iterator in value)) return value
   throw new UsageError(`${option} has to be an object, such as { key: value }, not ${shown(value)}`)
 }
 
-/** Undefined passes, and so does an aborted signal. */
+/** Checks that `signal` is an AbortSignal or undefined. An aborted signal is accepted. */
 export function checkSignal(signal: AbortSignal | undefined): AbortSignal | undefined {
   if (signal === undefined || typeof signal?.addEventListener === 'function') return signal
   throw new UsageError('signal has to be an AbortSignal')
 }
 
-/** A wrong value as an error shows it. A string has quotes, because settings from environment variables are strings such as "7". */
+/** Formats a wrong value for an error message. Strings are quoted, so that "7" from an environment variable differs from 7. */
 export function shown(value: unknown, type = 'string'): string {
   if (typeof value === 'string') return `${type === 'string' ? '' : 'the text '}"${value}"`
   if (typeof value !== 'object' || value === null) return String(value)
@@ -69,7 +69,7 @@ function outside({ min, max }: NumberRange, rule: string, value: unknown): Usage
   return new UsageError(`${rule} from ${min}${upTo}, not ${shown(value, 'number')}`)
 }
 
-/** A wrapper of a node passes too. @param call such as `publish()`. @throws UsageError */
+/** Checks that `lyre` is a node or a wrapper of a node. @param call the function's name, such as `publish()`. @throws UsageError */
 export function checkNode(lyre: unknown, call: string): void {
   if (typeof Object(lyre).channel === 'function') return
   throw new UsageError(

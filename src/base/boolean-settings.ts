@@ -6,12 +6,12 @@ export function readSwitch(text: string): boolean | undefined {
   return /^(0|false|no|off)$/i.test(text) ? false : undefined
 }
 
-/** For a boolean option of a released function that accepts any value, and so must not throw. */
+/** Converts any value to a boolean, and parses strings such as `off`. It never throws, because released functions accept any value. */
 export function isOn(value: unknown): boolean {
   return typeof value === 'string' ? readSwitch(unquoted(value)) === true : Boolean(value)
 }
 
-/** Without the spaces and one pair of quotes around it. Env files of Docker and `set` of cmd.exe pass both on. */
+/** Strips surrounding spaces and one pair of quotes, which Docker env files and cmd.exe's `set` leave in a variable's value. */
 export function unquoted(given: string): string {
   const text = given.trim()
   return /^("[^"]*"|'[^']*')$/.test(text) ? text.slice(1, -1) : text

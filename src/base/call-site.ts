@@ -10,7 +10,7 @@ const { captureStackTrace } = Error as {
   readonly captureStackTrace?: (target: object, above?: unknown) => void
 }
 
-/** The current stack. @param above a function that runs now. The stack begins with its caller. */
+/** Captures the current stack. @param above a function on the stack. Its frame and those of its callees are omitted. */
 export function captureSite(above: unknown = captureSite): CallSite {
   if (captureStackTrace === undefined) return new Error()
   const site: CallSite = {}
@@ -18,13 +18,13 @@ export function captureSite(above: unknown = captureSite): CallSite {
   return site
 }
 
-/** Gives an error the stack of the site. @param title what the first line says after the name of the error. */
+/** Replaces an error's stack with the captured one. @param title the text after the error's name in the first line of the stack. */
 export function withSite<Thrown extends Error>(
   error: Thrown,
   { stack }: CallSite,
   title: string = error.message,
 ): Thrown {
-  // A program can make stacks something else with Error.prepareStackTrace.
+  // The stack may not be a string if the program has set Error.prepareStackTrace.
   if (typeof stack !== 'string') return error
   error.stack = `${error.name}: ${title}\n${stack.replace(/^(Error|\[object Object\]).*\n?/, '')}`
   return error

@@ -2,7 +2,7 @@
 
 /** Something that is open until close(), or until the end of an `await using` block. */
 export interface Closable extends AsyncDisposable {
-  /** It is idempotent. */
+  /** Closes the object. Further calls do nothing. */
   close(): void
 }
 

@@ -1,8 +1,8 @@
-// Programs pass instances of classes as options. A spread of one drops its getters, its methods and all that it inherits.
+// Copies options that may be a class instance. A plain spread would drop the instance's getters, methods and inherited properties.
 
 /**
- * A plain object with the same options, which can be spread and taken apart. Each getter is read now, and functions keep `options` as
- * their `this`. Unknown keys stay only if they are own ones, so the copy has the same mistakes as the original.
+ * Copies options into a plain object that can be spread and destructured. Getters are read now, and functions are bound to `options`.
+ * Unknown keys are copied only if they are own properties, so the copy has the same misspelt options as the original.
  * @param names an object with a key for each option.
  */
 export function copyOptions<Options extends object>(options: Options, names: object): Options {

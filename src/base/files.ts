@@ -13,7 +13,7 @@ export function isMissing(error: unknown): boolean {
   return codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR'
 }
 
-/** @throws UsageError unless it is a text or bytes. */
+/** Converts file data to bytes. @throws UsageError unless `data` is a string or bytes. */
 export function bytesOf(data: DiskData): Uint8Array {
   if (typeof data === 'string') return new TextEncoder().encode(data)
   if (ArrayBuffer.isView(data)) return new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
@@ -36,7 +36,7 @@ export async function closeAfter<Result>(
 /** This concurrency keeps a disk busy, and needs few file descriptors. */
 const AT_ONCE = 8
 
-/** Calls `act` for several items at a time. After an error it begins no more, and rejects when the others have ended. */
+/** Calls `act` for several items concurrently. After an error it starts no more calls, and rejects once the running ones have ended. */
 export async function forEachAtOnce<Item>(
   items: Iterable<Item>,
   act: (item: Item) => Promise<unknown>,

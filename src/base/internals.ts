@@ -1,4 +1,4 @@
-// The one way from a node to its internals, which its public class hides from programs. src/node/assembly.ts has them.
+// The only access to a node's internals (see src/node/assembly.ts), which the node's public class hides from programs.
 
 /** Keyed by the node's clock, because a wrapper or proxy of the node exposes the same clock object. */
 const internalsByClock = new WeakMap<object, object>()
@@ -9,7 +9,7 @@ export function setInternals(node: { readonly clock: object }, internals: object
 }
 
 /**
- * Undefined if this is no node of this copy of Lyre.
+ * Returns a node's internals, or undefined if `node` was not created by this copy of Lyre.
  * @typeParam Part an interface that `NodeAssembly` implements. Each caller declares its own, so that it need not import the whole node.
  */
 export function internalsOf<Part extends object>(node: unknown): Part | undefined {

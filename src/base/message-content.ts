@@ -13,7 +13,7 @@ export interface ContentLimits {
   readonly messageFramesMax: number
 }
 
-/** The header of a SHOUT with the longest group. It counts towards the limit of a message. */
+/** The header size of a SHOUT with the longest group name. The header counts towards the message size limit. */
 const HEADER_BYTES_MAX = 7 + TEXT_BYTES_MAX
 
 const NO_CONTENT = 'content has to be a string, a Uint8Array, or an array of these'

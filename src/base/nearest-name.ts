@@ -16,7 +16,7 @@ export function suggestName(given: string, names: readonly string[], noun: strin
   return `the nearest ${noun} is ${ranked[0]?.name}`
 }
 
-/** From 0 to 1: the share of letters that differ. A word inside another, such as `port` in `beaconPort`, is near. */
+/** The fraction of letters that differ, from 0 to 1. It is capped if one word contains the other, as `beaconPort` contains `port`. */
 function distanceOf(one: string, other: string): number {
   const [short = '', long = ''] = [one, other].sort((a, b) => a.length - b.length)
   const share = editCountOf(short, long.slice(0, 64)) / Math.max(1, Math.min(64, long.length))

@@ -33,14 +33,14 @@ export function stampOf(clock: NodeClock): Stamp {
   return { bootId: clock.bootId(), uptimeMs: Math.round(clock.uptime()) }
 }
 
-/** A lower bound for the time since a stamp. The wall clock may be wrong, so after a reboot only the uptime counts. */
+/** A lower bound for the time since a stamp. After a reboot it is just the uptime, because the wall clock may be wrong. */
 export function msSince({ bootId, uptimeMs }: Stamp, clock: NodeClock): number {
   return Math.max(0, clock.uptime() - (bootId === clock.bootId() ? uptimeMs : 0))
 }
 
 type LentClock = Omit<Required<Clock>, 'gather'>
 
-/** The clock of a host, with the defaults for a host that does not know its boot. */
+/** Wraps a host's clock, and supplies defaults if it lacks uptime() or bootId(). */
 export function clockOf(host: Host): LentClock {
   const { clock } = host
   let bootId: string | undefined
@@ -57,7 +57,7 @@ export function clockOf(host: Host): LentClock {
   }
 }
 
-/** @param woke called after each callback, because a promise may have been settled. */
+/** Creates the NodeClock that programs use. @param woke called after each callback, because the callback may have settled a promise. */
 export function lendClock(clock: LentClock, woke: () => void): NodeClock {
   const awaking = (callback: () => void) => () => {
     callback()

@@ -33,12 +33,12 @@ export class ResettableTimer {
     this.#cancel = at === NEVER ? undefined : this.#clock.schedule(this.#msUntil(at), this.#fire)
   }
 
-  /** Calls back at this instant, unless it is due earlier. It is cheap enough for each message. */
+  /** Sets the timer to `at`, unless it is already due earlier. Cheap enough to call for each message. */
   by(at: number): void {
     if (at < this.#at) this.set(at)
   }
 
-  /** Calls back after this time, unless it is due earlier. */
+  /** Sets the timer to fire in `ms` milliseconds, unless it is already due earlier. */
   within(ms: number): void {
     this.by(this.#clock[this.#base]() + ms)
   }
@@ -55,7 +55,7 @@ export class ResettableTimer {
 
   #msUntil(at: number): number {
     const ms = Math.max(0, at - this.#clock[this.#base]())
-    // Timers run on now(). Whole milliseconds let uptime() advance, however the two clocks round.
+    // Timers run on now(). For uptime(), round the delay up, so that uptime() advances even if the two clocks round differently.
     return this.#base === 'now' ? ms : Math.ceil(ms)
   }
 

@@ -3,7 +3,7 @@
 
 const HIDDEN = '[hidden: may be a secret]'
 
-/** A value behind a label that says what it is. */
+/** Matches a secret that follows a label such as `token=` or `Bearer`. */
 const LABELLED =
   /((?:secret-key\s*=\s*[\\"'\u201c\u201d]*)|token=|Bearer )(?!\[hidden:)[^\s"'\u201c\u201d\\][^\s"'\u201c\u201d]*/gi
 /** Base64 and hexadecimal digits as tools print them: full lines, and a last one of any length. */
@@ -11,7 +11,7 @@ const WRAPPED =
   /(?<![\w+/])[A-Za-z\d+/]{60,76}(?:(?:\r?\n| |\\n)[A-Za-z\d+/]{60,76}){2,64}(?:(?:\r?\n| |\\n)[A-Za-z\d+/=]+)?/g
 /** 32 bytes or more. Uuids have 16. */
 const HEX = /[\da-f]{64}[\da-f]*/gi
-/** The characters of Z85 and of both kinds of base64, and the backslash by which shells escape them. */
+/** Matches a run of Z85, base64 or base64url characters, including the backslashes with which shells escape them. */
 const RUN = /[\w.:+=^!/*?&<>()[\]{}@%$#\\-]+/g
 /** A word, a single-case part of a path or an address, or the punctuation between such parts. */
 const READABLE =
@@ -29,7 +29,7 @@ const RUN_LENGTH_MIN = 16
 const NOISE_MIN = { anywhere: 13, alone: 7, token: 2 }
 
 /**
- * Replaces everything in a text that may be a network key or the token of a page. The messages of Lyre's errors have passed it.
+ * Replaces everything in a text that may be a network key or the token of a page. Lyre's error messages are already redacted.
  * @param known secrets to replace whatever they look like.
  */
 export function hideSecrets(text: string, known: readonly string[] = []): string {
@@ -49,12 +49,12 @@ export function isRandom(run: string): boolean {
   return noiseOf(run) >= noiseMin || noiseOf(token) >= NOISE_MIN.token
 }
 
-/** The full stop or colon of the message. The 40 characters of a key can end with one, too. */
+/** The full stop or colon that ends `run`, if any. In a run of 40 characters it is not punctuation, but may be part of a Z85 key. */
 function punctuationAfter(run: string): string {
   return run.length !== 40 && /[.:]$/.test(run) ? run.slice(-1) : ''
 }
 
-/** The noise of the noisiest part of a text. Unreadable characters add to it, and readable ones take some away. */
+/** Scores how random the most random part of a text looks. Characters in readable words lower the score, and all others raise it. */
 function noiseOf(text: string): number {
   let most = 0
   let noise = 0

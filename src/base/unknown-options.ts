@@ -9,7 +9,7 @@ import { hideSecrets } from './secret-redaction.ts'
 /** An object with a key for each option of a type. The compiler notices if one is missing. */
 export type OptionNames<Options> = Readonly<Record<keyof NonNullable<Options>, unknown>>
 
-/** The same as an argument, from which `Options` is not inferred. TypeScript 5.3 has no NoInfer. */
+/** `OptionNames` for use as a parameter type, without inferring `Options` from the argument. TypeScript 5.3 has no NoInfer. */
 export type NamesFor<Options> = [OptionNames<Options>][Options extends unknown ? 0 : never]
 
 /** The part of a node that is needed to emit the warning. */
@@ -34,7 +34,7 @@ export function refuseUnknownOptions<Options extends object>(
 ): void {
   const keys = Object.keys(checkObject(`the argument with the options of ${call}`, options))
   const unknown = keys.find((key) => !Object.hasOwn(names, key))
-  // A class may have getters for other purposes, so they only cause a warning.
+  // Unknown getters cause only a warning, because a class may have getters that are not meant as options.
   if (unknown === undefined) return void warnOfUnknownOptions(undefined, call, options, names)
   throw new UsageError(`there is no option ${unknown} of ${call}; ${adviceFor(unknown, names)}`)
 }
@@ -57,7 +57,7 @@ export function warnOfUnknownOptions<Options extends object | undefined>(
   for (const mistake of mistakesIn(options, names)) report(node, `${call} ignores ${mistake}`)
 }
 
-/** For a handler that would never be called. A program may emit events of its own, so it is no error. @param owner such as `a map`. */
+/** Warns of a handler for an unknown event. It does not throw, because a program may emit its own events. @param owner such as `a map`. */
 export function warnOfUnknownEvent(
   node: WarnedNode,
   owner: string,
@@ -76,7 +76,7 @@ export function warnOfMqttPattern(node: WarnedNode | undefined, pattern: string)
   report(node, `# and + are no wildcards in the pattern ${pattern}; did you mean ${meant}?`)
 }
 
-/** Whether a text is one that this file prints. */
+/** Whether `text` is one of this module's console warnings about an unknown option or event. */
 export function isOptionWarning(text: string): boolean {
   return /^lyre: .+; (did you mean|the (only|nearest) \w+ is|the (option|event)s are) /.test(text)
 }
@@ -87,7 +87,7 @@ function mistakesIn(options: unknown, names: object): string[] {
     const given = typeof options === 'object' ? shown(options) : `a ${typeof options}`
     return [`${given}, because it takes an object; ${adviceFor('', names)}`]
   }
-  // Methods are no mistake: an AbortController, which has `abort`, stands for `{ signal }`.
+  // Methods are not reported as unknown options, because an AbortController, which has `abort`, may be passed as `{ signal }`.
   const keys = [...Object.keys(options as object), ...gettersOf(options as object)]
   return keys
     .filter((key) => !Object.hasOwn(names, key))

@@ -10,7 +10,7 @@ import { type CallSite, captureSite, withSite } from './call-site.ts'
 interface Waiter {
   /** Resolves the promise if the condition is met. */
   readonly attempt: () => boolean
-  /** Rejects the promise with an error of Lyre. A text becomes a TimeoutError. */
+  /** Rejects the promise with a Lyre error. A string becomes the message of a TimeoutError. */
   readonly fail: (error: string | Error) => void
 }
 
@@ -30,7 +30,7 @@ interface Condition<Found> {
   readonly ended?: () => void
 }
 
-/** @returns the timeout. @throws UsageError unless it is a number from 0. */
+/** @returns the timeout. @throws UsageError unless `timeoutMs` is a non-negative number. */
 export function checkTimeout(timeoutMs: number): number {
   if (timeoutMs >= 0) return Number(timeoutMs)
   throw new UsageError(`timeoutMs has to be a number from 0, not ${String(timeoutMs)}`)
@@ -50,8 +50,8 @@ export class Waiters {
 
   /**
    * Resolves when `poll` returns anything but undefined. `poll` is called now and at each settle().
-   * @throws UsageError if the timeout or the signal is wrong, the signal's reason, or after the timeout what `late` returns. A text
-   * becomes a TimeoutError.
+   * @throws UsageError if the timeout or the signal is wrong, the signal's reason, or after the timeout what `late` returns. A string from
+   * `late` becomes a TimeoutError.
    */
   wait<Found>(
     { signal, timeoutMs, site }: WaitLimits,
@@ -102,7 +102,7 @@ export class Waiters {
     for (const waiter of this.#waiters) waiter.attempt()
   }
 
-  /** Rejects all promises. Takes a text, because creating an error takes longer than stopping a node without promises. */
+  /** Rejects all pending promises. It takes a string, because creating an Error up front would slow down stopping an idle node. */
   reject(reason: string): void {
     for (const waiter of this.#waiters) waiter.fail(reason)
   }

@@ -1,6 +1,6 @@
-// Reports to a simulation which appends and calls a program begins, so that it can name those that a crash has interrupted.
+// Tells a simulation about each append and call that a program starts, so that the simulation can list those interrupted by a crash.
 
-/** Observes work that begins. It has the arguments of noteWork(). */
+/** A callback that receives the arguments of each noteWork() call. */
 export type WorkWatcher = (result: unknown, method: unknown, describe: () => string) => void
 
 let watcher: WorkWatcher | undefined

@@ -55,12 +55,12 @@ export interface Host {
   watchEnd?(callback: (end: ProcessEnd) => void): void
 }
 
-/** An exception that nobody has caught, which usually ends the process, or the last moment of the process. */
+/** Either an uncaught exception, which usually ends the process, or the exit of the process. */
 export type ProcessEnd =
   | { readonly type: 'exception'; readonly error: unknown }
   | { readonly type: 'exit'; readonly code: number }
 
-/** A host that also has the optional members, as those of Lyre do. */
+/** A host whose optional `disk` and clock methods are all present, as in Lyre's own hosts. */
 export interface CompleteHost extends Host {
   readonly clock: Required<Clock>
   readonly disk: Disk
@@ -84,9 +84,9 @@ export interface Clock {
   /** Calls back soon, after everything that can be read now has been read. */
   defer(callback: () => void): void
   /**
-   * Like defer(), for work that is cheaper in batches. If such calls follow each other closely, the callback may come some turns of the
-   * event loop later, as long as `amount` grows in each turn. If a handler of a stream calls this and waiting has gained nothing lately,
-   * the callback may come as soon as that handler has returned.
+   * Like defer(), for work that is cheaper in batches. If calls follow each other closely, the callback may be delayed for several event
+   * loop turns, as long as `amount` grows in each turn. If a stream handler calls this, and recent delays did not enlarge the batch, the
+   * callback may run as soon as that handler returns.
    */
   gather(callback: () => void, amount: () => number): void
 }
@@ -217,7 +217,7 @@ export interface Storage {
 
 /** How a file is written. */
 export interface WriteOptions {
-  /** Whether only its owner may read a new file, and never everybody an existing one. Default: false. */
+  /** If true, a new file is readable only by its owner, and an existing file stops being world-readable. Default: false. */
   readonly isSecret?: boolean
   /** Whether everybody may read a new file that is no secret, whatever the umask is. Default: false. */
   readonly isPublic?: boolean
@@ -244,7 +244,7 @@ export interface Folder {
    * the old or the new text, and the new one once this has returned.
    */
   write(name: string, text: string, options?: WriteOptions): void
-  /** Like write(), but it does not stop the process while the disk syncs. A later write of the file takes its place. */
+  /** Like write(), but it does not block the process while the disk syncs. A later write of the same file supersedes this write. */
   writeSoon?(name: string, text: string, options?: WriteOptions): Promise<void>
   /**
    * Locks the folder for this process, until the process ends.
@@ -253,9 +253,9 @@ export interface Folder {
    */
   claim(): () => void
   /**
-   * Restores the parts of the lock that are missing. Writes do this too.
-   * @returns why another process may have the folder too, and what to do.
-   * @throws UsageError without a `cause` if the locked folder was moved away, or another process has the one at its path.
+   * Restores missing parts of the lock. Writes do this too.
+   * @returns a warning with advice if another process may be using the folder too.
+   * @throws UsageError without a `cause` if the locked folder was moved away, or another process has locked the folder now at its path.
    */
   renew?(): string | undefined
 }
@@ -311,7 +311,7 @@ export interface Stream {
    * @returns whether all of them have left already, so that their memory can be used again.
    */
   write(...parts: readonly Uint8Array[]): boolean
-  /** Stops and restarts reading, so that the other side has to wait. */
+  /** Stops reading until resume(), so that the other side has to wait. */
   pause(): void
   resume(): void
   /** Sends everything that was written, then closes our direction. */

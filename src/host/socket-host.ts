@@ -5,11 +5,11 @@ import type { Address, Clock, Host, Stream, StreamHandlers } from './host.ts'
 /** A TCP address, or the path of a Unix socket. */
 export type StreamAddress = Address | { readonly path: string }
 
-/** No timer, server or stream of sockets may keep the process alive. Only hold() does. */
+/** The host of ZeroMQ sockets. Its timers, servers and streams must not keep the process alive. Only hold() does. */
 export interface SocketHost
   extends Pick<Host, 'resolve' | 'interfaces' | 'allocate' | 'random' | 'ciphers'> {
   readonly clock: Pick<Clock, 'now' | 'timer' | 'defer'>
-  /** The total time for which the event loop has been busy. A host without it never blocks, as in a simulation. */
+  /** The total time for which the event loop has been busy. Absent on a host that never blocks, such as a simulated one. */
   readonly busyMs?: () => number
   /** Returns a path for `ipc://*`. A host without this function has no paths as addresses. */
   readonly freePath?: () => string
@@ -25,10 +25,10 @@ export interface SocketHost
   ): SocketServer
   /** Begins to connect. The handlers get the result, always after this function has returned. */
   connect(to: StreamAddress, options: StreamOptions, handlers: StreamHandlers): Stream
-  /** Keeps the process alive until release() has been called as often. */
+  /** Keeps the process alive until each hold() has been matched by a release(). */
   hold(): void
   release(): void
-  /** @returns a function that ends the calls. */
+  /** Calls the handlers when the program becomes idle or exits. @returns a function that unsubscribes. */
   watchProgram(handlers: ProgramHandlers): () => void
   /** Prints a warning for the user. @param isUrgent whether the event loop may never run again. */
   warn(message: string, isUrgent?: boolean): void
@@ -49,28 +49,28 @@ export interface ListenOptions extends StreamOptions {
 export interface SocketServer {
   /** Rejects with an error that has the `code` of the system. */
   readonly listening: Promise<void>
-  /** The port that was asked for, until the server listens. */
+  /** The bound port. Until the server listens, this is the requested port. */
   readonly port: number
   /** Accepts no more connections. Existing ones stay. */
   close(): void
 }
 
-/** Gets a stream that is open already. */
+/** Accepts a stream that is already open, and returns its handlers. */
 export type StreamTaker = (stream: Stream) => StreamHandlers
 
-/** Opens a stream to the thread that has a name. The stream closes if the name is gone meanwhile. */
+/** Opens a stream to the thread that has bound an `inproc` name. The stream closes if the name has been unbound meanwhile. */
 export type ThreadDial = (take: StreamTaker) => void
 
 /** The names that the threads of a process share. */
 export interface SocketThreads {
   /** Whether the process goes on when this thread ends. */
   isWorker(): boolean
-  /** Lets other threads dial a name. @returns a function that ends this. Existing streams stay. */
+  /** Lets other threads dial a name. @returns a function that withdraws the name, and leaves existing streams open. */
   offer(name: string, take: StreamTaker): () => void
   /**
-   * Calls back later whenever another thread turns out to have the name.
-   * @param find gets undefined if the host cannot reach that thread. The host warns of it.
-   * @returns a function that ends the calls.
+   * Calls `find` asynchronously each time another thread is found to have bound the name.
+   * @param find receives undefined if that thread is unreachable. The host then prints a warning.
+   * @returns a function that stops the search.
    */
   seek(name: string, find: (dial: ThreadDial | undefined) => void): () => void
   /** Registers that this thread has a ZAP handler. @returns a function that unregisters it. */
@@ -82,6 +82,6 @@ export interface SocketThreads {
 export interface ProgramHandlers {
   /** The program has nothing left to do. It ends unless hold() is called. */
   idle(): void
-  /** The process ends now. Only what is written during this call can leave. */
+  /** The process is exiting. Only data that is written during this call can still be sent. */
   exit(): void
 }

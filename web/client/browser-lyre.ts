@@ -47,7 +47,7 @@ export type BrowserEvents = Omit<LyreEvents, 'start'> & {
   }) => void
 }
 
-/** Adapters for the warning helpers, which need a clock that BrowserLyre does not expose. */
+/** For each BrowserLyre, an adapter with the clock that warnOfUnknownOptions() needs and BrowserLyre does not expose. */
 const warningNodes = new WeakMap<BrowserLyre, WarningNode>()
 
 /** Gives the maps of a tab access to its connection, so that they can send their own commands. */
@@ -78,7 +78,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     name: '',
     isReadOnly: false,
   }
-  /** Lines that wait until the caller of join() has added its handlers. */
+  /** Events from the server, buffered until the caller of join() has added its handlers. */
   #early: TabLine[] | undefined = []
   #isConnected = true
   #stopped: Promise<void> | undefined

@@ -55,7 +55,7 @@ export async function openMap<Keys extends KeySchemas = KeySchemas>(
 interface Watcher {
   readonly pattern: string
   readonly listener: (entry: MapEntry) => void
-  /** The keys that the listener currently knows to have a value. */
+  /** The keys whose last report to the listener had a value. Only their deletions are reported. */
   readonly shown: Set<string>
 }
 

@@ -20,7 +20,7 @@ import { ServerClock } from './server-clock.ts'
 import { findToken, ROOT } from './server-url-and-token.ts'
 
 const COMMANDS_MAX = 100_000
-/** Posts are kept short, because each is also a heartbeat. Browsers send no more than 64 KiB for a tab that closes. */
+/** The character limit for batching commands into a post. Posts double as heartbeats, and a closing tab can send at most 64 KiB. */
 const BATCH_LENGTH = 20_000
 /** The slowest expected upload rate. A slower post times out and is sent again. */
 const CHARACTERS_PER_MS = 50
@@ -30,9 +30,9 @@ const NO_COMMAND = '0'
 export const HAS_LEFT = 'this tab has left: join() again'
 
 export interface ConnectionHandlers {
-  /** An event, or a step of a call. */
+  /** Called with each event, and each step of a service call, that the server sends. */
   line?(line: TabLine): void
-  /** The server has forgotten this tab. The connection begins again. */
+  /** Called when the server no longer knows this tab. The connection then starts a new session. */
   forgotten?(error: Error): void
   /** @param refusal why the connection has ended for good. */
   status(isConnected: boolean, refusal: string | undefined): void
@@ -80,7 +80,7 @@ export class Connection {
     return this.#session.clock
   }
 
-  /** Sends a command, after all earlier ones. @param isBackground whether settled() does not wait for it. */
+  /** Sends a command after all earlier commands. @param isBackground if true, settled() does not wait for the reply. */
   request<Result>(command: TabLine, isBackground = false): Promise<Result> {
     const reply = new Promise<Result>((resolve, reject) => {
       this.#closing.signal.throwIfAborted()
@@ -117,7 +117,7 @@ export class Connection {
     await this.#fetch(this.#nextBatch(true), true).catch(() => {})
   }
 
-  /** Firefox often drops the fetch() of a tab that closes, and WebKit sends a beacon without the password of a proxy. */
+  /** Sends the last post by beacon and by fetch(): Firefox often drops a closing tab's fetch(), and WebKit's beacon omits proxy logins. */
   #sendGoodbye(): void {
     this.#stopListening()
     const batch = this.#nextBatch(true)
@@ -126,7 +126,7 @@ export class Connection {
       new URL(`.${GOODBYE_PATH}`, ROOT),
       new Blob([body], { type: 'application/json' }),
     )
-    // Sends it both ways. The server refuses the duplicate, except from a new tab, whose commands it would run twice.
+    // The server refuses the duplicate post. A new tab sends only the beacon, because the server would run its commands twice.
     if (!this.#session.isNew) this.#fetch(batch, true).catch(() => {})
   }
 
@@ -218,7 +218,7 @@ export class Connection {
     }
   }
 
-  /** A proxy has refused a post for its size. One command fails, and the others go on. */
+  /** Fails the longest command after a proxy has refused a post as too large. The other commands are sent again. */
   #dropLongest(batch: readonly string[]): void {
     const { commands, replies, first } = this.#session
     const longest = batch.reduce((a, b) => (b.length > a.length ? b : a), NO_COMMAND)

@@ -3,7 +3,7 @@
 import { EventReader, type StreamListener } from './event-reader.ts'
 import { ROOT } from './server-url-and-token.ts'
 
-/** Lyre's page and `/lyre.js` each have a copy of this code, and share one stream. */
+/** A global key, so that the two copies of this code, in Lyre's page and in `/lyre.js`, share one event stream. */
 const READERS = Symbol.for(`lyre readers ${ROOT}`)
 const shared = globalThis as { [READERS]?: Map<string, EventReader> }
 shared[READERS] ??= new Map()

@@ -51,7 +51,7 @@ export function use<Methods extends object>(
   options: UseOptions = {},
 ): Remote<Methods> {
   warnInTab(lyre, 'use()', options, { peer: true, ...ALL_OPTIONS })
-  // The node on the server would warn of the same options again.
+  // Forward only the known options, because the node on the server would warn of the unknown ones again.
   const { peer, timeoutMs, findMs, signal } = options
   return callsOf
     .get(lyre)!
@@ -81,7 +81,7 @@ export function serve<Methods extends object, Called extends object = Methods>(
   handlers: Implementation<Methods>,
   options?: ServeOptions,
 ): Serving
-// Types such as Parameters<typeof serve> see only the last overload, and programs for service() may use them.
+// This overload stays last, because Parameters<typeof serve> sees only the last overload, and programs that use service() may rely on it.
 /** Serves a result of service(). @deprecated Use defineService() and callContext(). */
 export function serve<Methods extends object>(
   lyre: BrowserLyre,

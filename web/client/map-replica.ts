@@ -6,11 +6,11 @@ import { bytesIn } from '../shared/json-encoding.ts'
 import type { ChangedEntry, MapChanges, MapCursor, MapRefusal } from '../shared/maps.ts'
 import type { TabLine } from '../shared/tab-protocol.ts'
 
-/** After an error, the copy asks again after this time. */
+/** The delay before the replica retries a failed query. */
 const RETRY_MS = 2_000
 
 export interface CopyHandlers {
-  /** @param isBackground whether a tab that leaves need not wait for the reply. */
+  /** Sends a command to the server. @param isBackground if true, a tab that is leaving does not wait for the reply. */
   request<Result>(command: TabLine, isBackground: boolean): Promise<Result>
   /** The value of a deleted key is undefined. */
   change(entry: MapEntry): void
@@ -23,12 +23,12 @@ export class MapCopy {
   /** Undefined until the first answer. */
   status: MapStatus | undefined
   readonly #handlers: CopyHandlers
-  /** `expiresAt` is on `performance.now()`. */
+  /** The entries by key. `expiresAt` is a time of `performance.now()`. */
   readonly #entries = new Map<string, MapEntry & { readonly expiresAt: number }>()
   #cursor: MapCursor | undefined
   /** Keys from before a server restart that the server has not sent again. They are deleted once it has caught up. */
   #unconfirmed = new Set<string>()
-  /** The keys that this copy has changed since its last confirmation. */
+  /** The keys that this replica has written since its last `mapSynced` command. */
   readonly #written = new Set<unknown>()
   #isClosed = false
   #retry: ReturnType<typeof setTimeout> | undefined
@@ -42,7 +42,7 @@ export class MapCopy {
     return this.#isClosed
   }
 
-  /** Sorted. */
+  /** The keys of the map, sorted. */
   keys(): string[] {
     return [...this.#entries.keys()].sort()
   }
@@ -57,12 +57,12 @@ export class MapCopy {
     return expiresInMs > 0 ? { ...entry, expiresInMs } : undefined
   }
 
-  /** Resolves when the copy has all that the server has. @param waits whether to wait a while for a change. */
+  /** Fetches changes until the replica has caught up with the server. @param waits whether to long-poll if nothing has changed. */
   async update(waits = false): Promise<void> {
     for (let hasMore = true; hasMore && !this.#isClosed; waits = false) {
       const after = this.#cursor
       const changes = await this.#ask<MapChanges>({ mapChanges: this.name, after, waits }, true)
-      // Another reply has overtaken this one.
+      // Discard this reply if a concurrent one has already moved the cursor.
       if (after !== this.#cursor || this.#isClosed) continue
       this.#take(changes)
       hasMore = changes.hasMore
@@ -85,14 +85,14 @@ export class MapCopy {
     }
   }
 
-  /** Gives a command that changes the map. When it resolves, the copy has the change. @throws the errors of the map. */
+  /** Sends a command that changes the map, and then fetches the change into the replica. @throws the errors of the map. */
   async change(command: TabLine): Promise<void> {
     const { key } = command
     const earlier = 'mapSynced' in command ? new Set(this.#written) : undefined
     if (earlier === undefined) this.#written.add(key)
     await this.#ask(command, false).catch((error: unknown) => {
       const isConflict = error instanceof MapError && error.reason === 'conflict'
-      // All tabs write through one node, which also reports the conflicts of the others.
+      // Ignore conflicts on keys that this tab did not write. All tabs write through one node, which reports the conflicts of them all.
       if (!isConflict || !earlier || error.keys.some((lost) => earlier.has(lost))) throw error
     })
     for (const one of earlier ?? []) this.#written.delete(one)

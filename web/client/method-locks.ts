@@ -1,11 +1,11 @@
-// Runs one handler of a method with oneAtATime at a time. The node of a tab cannot ensure that: it does not see when the handler of a
-// cancelled call ends, and a new node may take its place meanwhile.
+// Serializes the handlers of a `oneAtATime` method in the tab. The tab's node on the server cannot do this: it does not see when the
+// handler of a cancelled call ends, and a new node may replace it meanwhile.
 
 import { onAbort } from '../../src/base/abort-signals.ts'
 import { whyBlocked } from '../../src/libraries/services/errors.ts'
 import type { CallContext } from '../../src/libraries/services/handlers.ts'
 
-/** The handler of a cancelled call gets this time to end before the console names it. */
+/** How long the handler of a cancelled call may block the next call before a warning is printed. */
 const WARN_MS = 1_000
 
 interface MethodLock {

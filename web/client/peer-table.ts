@@ -6,7 +6,7 @@ import type { HeardEvent, LyreEvent } from '../../src/node/reporting/events.ts'
 import { bytesIn } from '../shared/json-encoding.ts'
 import type { TabLine } from '../shared/tab-protocol.ts'
 
-/** The fields that lines can have. */
+/** An event as the server sends it. Which fields are present depends on `event`. */
 interface EventLine extends Omit<Peer, 'groups' | 'state'> {
   readonly event: LyreEvent['type'] | 'heard' | 'overrun'
   readonly time: number

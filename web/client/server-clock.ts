@@ -1,4 +1,4 @@
-// The `clock.uptime()` of the server, as a tab knows it. Neither a delayed message nor the wall clock of the tab can disturb it.
+// A tab's estimate of the server's `clock.uptime()`. It is unaffected by delayed messages and by the tab's wall clock.
 
 /** The clock of the tab may run faster than that of the server, by less than this fraction. */
 const DRIFT = 0.001

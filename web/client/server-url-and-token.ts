@@ -1,6 +1,6 @@
 // Where the server of a tab is, and its token. A proxy may put several servers below paths of one site.
 
-/** The root of the server, with its last slash. This code is in `lyre.js`, or in a script in `lyre/`. */
+/** The server's root URL, with a trailing slash. Derived from this script's URL, which is `lyre.js` or a file in `lyre/`. */
 export const ROOT: URL = new URL(
   /\/lyre\.js([?#]|$)/.test(import.meta.url) ? './' : '../',
   import.meta.url,
@@ -35,7 +35,7 @@ function tokenInLink(): string | undefined {
   return /[#&]token=([\w-]+)/.exec(location.hash)?.[1]
 }
 
-/** A link with a new token differs only in its fragment, for which browsers load nothing. */
+/** Reloads the page if the URL has a new token. The token is in the fragment, so the browser does not reload by itself. */
 function followNewLink(): void {
   if ((tokenInLink() ?? usedToken) !== usedToken) location.reload()
 }

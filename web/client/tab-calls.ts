@@ -85,7 +85,7 @@ export class TabCalls {
     return { ...closable(close), stop: close }
   }
 
-  /** Tells a new node what this tab serves. */
+  /** Registers all services of this tab with its new node on the server. */
   announceAll(): void {
     for (const served of this.#served.values()) this.#announce(served)
   }
@@ -151,7 +151,7 @@ function logFailure(
   console.warn(`lyre: the handler of ${service}.${method} failed`, error)
 }
 
-/** The body of a generator runs when its first value is asked for, and needs the context then. */
+/** Wraps a stream so that each next() runs in the call's context, because a generator's body runs only when a value is requested. */
 function inContext(
   values: AsyncIterable<unknown>,
   served: ServedService,

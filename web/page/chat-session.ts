@@ -19,7 +19,7 @@ export interface ChatLine {
   readonly at: number
   readonly kind: 'own' | 'other' | 'notice'
   readonly who?: string
-  /** The group, or that it was private. */
+  /** The name of the group, or a note that the message was private. */
   readonly where?: string
   readonly text: string
   /** The delivery problem of a message that the user sent. */
@@ -86,7 +86,7 @@ export class ChatSession {
       const receivers = lyre
         ?.peers()
         .filter(({ uuid, groups }) => (partner ? uuid === partner.uuid : groups.includes(room)))
-      // A node that returns under the same name may be another person.
+      // Make the user choose the partner again, because a node that returns under the same name may be another person.
       if (partner && !count)
         line.problem = `Not sent: ${label(partner.name)} is not here. If it returns, choose it again`
       else line.problem = count && receivers?.some(isReader) ? '' : 'No one is there to read it'
@@ -147,7 +147,7 @@ function isReader({ headers }: Peer): boolean {
   return !(VISITOR_HEADER in headers)
 }
 
-/** A tab that is loaded again stays in the chat, unless the user has forbidden storage. */
+/** Runs `act` on sessionStorage, which keeps a reloaded tab in the chat. Returns undefined if the user has blocked storage. */
 function remembered<Result>(act: (storage: Storage) => Result): Result | undefined {
   try {
     return act(sessionStorage)

@@ -84,7 +84,7 @@ function summaryOf({ kind, condition, groups }: ViewNode): string {
   return kind === 'host' ? 'serves this page' : plain(groups.join(', '), 80)
 }
 
-/** Arrow keys move in the list, so that Tab leaves it at once. */
+/** Moves the focus between nodes with the arrow keys, so that the whole list needs only one tab stop. */
 function moveFocus(event: KeyboardEvent): void {
   const item = (event.target as Element).parentElement!
   const targets: Readonly<Record<string, Element | null | undefined>> = {

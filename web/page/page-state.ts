@@ -31,7 +31,7 @@ export class Viewer {
   isConnected = true
   refusal: string | undefined
   pane: Pane = 'overview'
-  /** The last view, which stays in the middle of a large screen. */
+  /** The most recently chosen main view, which a large screen keeps showing in its middle. */
   middle: View = 'overview'
   /** The side panes that the user has unfolded. */
   sides: readonly Side[] = []
@@ -42,7 +42,7 @@ export class Viewer {
   readonly table: Table = new Table()
   readonly plots: Plots = new Plots(this.table)
   readonly trends: Trends = new Trends()
-  /** In a run: whether its time passes, and how much faster than real time. */
+  /** For a simulated run: whether playback is running, and its speed as a multiple of real time. */
   isPlaying = true
   speed = 5
   /** Pending seeks and steps in a simulated run. */
@@ -53,7 +53,7 @@ export class Viewer {
   #wake = (): void => {}
   readonly #update: () => void
   readonly #connection: Connection
-  /** As in frame.css. */
+  /** Matches a large screen. The breakpoint is the same as in frame.css. */
   readonly #large = matchMedia('(min-width: 62em)')
 
   constructor(update: () => void) {
@@ -75,7 +75,7 @@ export class Viewer {
     return this.#large.matches || this.pane === this.middle ? this.middle : undefined
   }
 
-  /** Whether a side pane is on the screen. The details of a node unfold theirs. */
+  /** Whether a side pane is visible. On a large screen, choosing a node also shows the pane `nodes`, which has its details. */
   shows(side: Side): boolean {
     if (!this.#large.matches) return this.pane === side
     return this.sides.includes(side) || (side === 'nodes' && this.node !== undefined)

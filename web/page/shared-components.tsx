@@ -109,14 +109,14 @@ export function Scroller(props: {
   )
 }
 
-/** Names the nodes whose part of a list may be missing. */
+/** A warning that a list may be incomplete, with the names of the nodes that have not answered. */
 export function Unanswered({ viewModel }: { readonly viewModel: ViewModel }): VNode | null {
   const names = viewModel.answers?.missing.map(({ name }) => label(name)) ?? []
   if (names.length === 0) return null
   return <p class="hint warn">This may be incomplete: no answer from {names.join(', ')}.</p>
 }
 
-/** A text whose names and flags stay in one line each, unless they are too long for a phone. */
+/** Renders text without line breaks inside hyphenated words such as names and flags, unless they are too long for a phone. */
 export function Unbroken({ text }: { readonly text: string }): VNode {
   const parts = text.split(/(?<!\S)((?=\S*-)\S{2,24})(?!\S)/)
   return (

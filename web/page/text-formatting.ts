@@ -84,7 +84,7 @@ export function runTime(at: number, withMs = true): string {
   return (hours > 0 ? `${hours}:` : '') + new Date(at).toISOString().slice(14, withMs ? 23 : 19)
 }
 
-/** The groups with the number of their members, by name. The host is left out, because it may follow all groups. */
+/** The largest groups with their member counts, sorted by name. The server's own node is not counted, because it may join all groups. */
 export function groupsOf(nodes: readonly ViewNode[], countMax: number): [string, number][] {
   const counts = new Map<string, number>()
   for (const { groups, kind, condition } of nodes) {

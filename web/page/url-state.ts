@@ -22,7 +22,7 @@ const RUN_START = { ...START, view: 'map', middle: 'map', open: 'nodes events' }
 
 export class Address {
   readonly #viewer: Viewer
-  /** Which part of the URL the page still has to apply. Back changes the view (`place`), but closes no plot. */
+  /** Which part of the URL still has to be applied. After Back it is only `place`, so that the view changes but no plot closes. */
   #unread: 'all' | 'place' | undefined = 'all'
 
   constructor(viewer: Viewer) {
@@ -70,7 +70,7 @@ export class Address {
     })
   }
 
-  /** A link to a side pane, such as that of the QR code, also shows it on a large screen. */
+  /** Opens the side panes that the URL lists, and also the pane that it links to, as the QR code links to the chat. */
   #readSides(fields: URLSearchParams): void {
     const { pane, node } = this.#viewer
     const open = (fields.get('open') ?? this.#start.open).split(' ')

@@ -1,4 +1,4 @@
-// tools/build/page.mjs makes this module. The page is in a module, so that bundlers take it along.
+// Types of the module that tools/build/page.mjs generates. The page's files are embedded in a module, so that bundlers include them.
 
 declare module '#built' {
   /** The files of the page, by path. */

@@ -1,4 +1,4 @@
-// The options of a web server, and what a program gets for them.
+// The options of a web server, and the interface of the running server.
 
 import { isIPv6 } from 'node:net'
 import { copyOptions } from '../../src/base/copy-options.ts'

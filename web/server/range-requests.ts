@@ -10,7 +10,7 @@ export interface Content {
   readonly headers: OutgoingHttpHeaders
 }
 
-/** The bytes that follow a head. */
+/** The byte range to send as the body of the response. */
 export interface Part {
   readonly start: number
   readonly length: number
@@ -27,7 +27,7 @@ export function writeRangeHead(
     response.writeHead(status, { ...more, 'content-length': 0 })
     return { start: 0, length: 0 }
   }
-  // Some download managers continue with If-Match, and must not join two versions.
+  // Check If-Match, which some download managers send when they resume, so that they never join parts of two versions.
   if (!needed.split(',').some((tag) => ['*', etag].includes(tag.trim()))) return refuse(412)
   const isRanged = method === 'GET' && etag !== undefined && wanted === etag
   const range = isRanged ? readRange(text, bytes) : undefined
@@ -50,7 +50,7 @@ function readRange(text: string, bytes: number): Part | undefined {
     const [start, end] = [Number(first), last ? Number(last) : Number.POSITIVE_INFINITY]
     return end < start ? undefined : { start, length: Math.min(end + 1, bytes) - start }
   }
-  // The end of an empty file is the whole of it, but Content-Range cannot say that.
+  // Ignore a suffix range of an empty file: it means the whole file, but Content-Range cannot express an empty range.
   if (!last || (bytes === 0 && Number(last) > 0)) return undefined
   const length = Math.min(Number(last), bytes)
   return { start: bytes - length, length }

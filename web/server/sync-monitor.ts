@@ -1,4 +1,4 @@
-// Finds out for the page whether all nodes have answered, so that it never shows "not heard yet" as "not there".
+// Tracks whether all nodes have answered, so that the page never presents data that has not arrived yet as absent.
 
 import type { Lyre } from '../../src/index.ts'
 import { listen } from '../../src/node/reporting/library-listeners.ts'
@@ -17,7 +17,7 @@ export class SyncMonitor {
   readonly #unlisten: () => void
   #asking: AbortController | undefined
   #answers = EARLY
-  /** When the result is too old, on `clock.now()`. */
+  /** The `clock.now()` time at which the last result becomes stale. */
   #staleAt = Number.POSITIVE_INFINITY
 
   constructor(lyre: Lyre) {

@@ -10,12 +10,12 @@ import { type ErrorData, errorFromData, errorToData, pack, unpack } from './json
 /** The flow-control window: how many values of a stream may be unacknowledged. */
 const WINDOW = 16
 
-/** `call`, `taken` and `cancel` go to the end that runs a call. The other steps come back. */
+/** One message of a call. The caller sends `call`, `taken` and `cancel`, and the callee sends the other steps. */
 export interface CallStep {
   readonly step: 'call' | 'taken' | 'cancel' | 'result' | 'stream' | 'value' | 'end' | 'error'
   readonly id: number
   readonly data: string
-  /** Long bytes of `data`. Only a node sends them, because they exceed a post. */
+  /** Large binary parts of `data`, as base64. Only the server sends them, because they would exceed the size limit of a tab's post. */
   readonly frames?: readonly string[]
 }
 
@@ -108,7 +108,7 @@ export class CallBridge {
     return filler.answer
   }
 
-  /** @param handled called when the step has no more work here. For `call`, that is the end of the call. */
+  /** Handles a step from the other end. @param handled called when the step is fully processed: for `call`, when the call has ended. */
   handleStep(message: CallStep, handled: () => void = () => {}): void {
     const { step, id } = message
     if (step === 'call' && !this.#incoming.has(id)) {

@@ -10,12 +10,12 @@ import { CallError, describeError } from '../../src/libraries/services/errors.ts
 export interface ErrorData {
   readonly code: string
   readonly text: string
-  /** Of a CallError. */
+  /** The `reason` of a CallError. Undefined for other errors. */
   readonly reason?: string | undefined
   readonly peer?: Peer | undefined
 }
 
-/** Node.js has this class. Its base64 is many times faster, and stays outside the heap. */
+/** Only Node.js has `Buffer`. Its base64 encoding is many times faster, and the result stays outside the JavaScript heap. */
 declare const Buffer: {
   from(
     buffer: ArrayBufferLike,
@@ -25,7 +25,7 @@ declare const Buffer: {
 }
 
 const CHUNK_BYTES = 8_192
-/** Bytes beyond this go into separate frames. Inside the JSON, one character beyond Latin-1 would double the memory of all their base64. */
+/** Binary data beyond this total goes into separate frames, because one non-Latin-1 character doubles the memory of the JSON string. */
 const INLINE_BYTES_MAX = 4_194_304
 const CLASSES = new Map<string, new (message: string) => Error>([
   ['ERR_LYRE_USAGE', UsageError],
@@ -54,7 +54,7 @@ function fromBase64(base64: string): Uint8Array {
   return bytes
 }
 
-/** The bytes in an object that has only this key, with base64. Any other value stays as it is. */
+/** Decodes an object of the form `{ [key]: base64 }` to bytes. Any other value is returned unchanged. */
 export function bytesIn(value: unknown, key: string): unknown {
   const base64 = (value as Readonly<Record<string, unknown>> | null | undefined)?.[key]
   if (typeof base64 !== 'string' || Object.keys(value as object).length > 1) return value
@@ -66,9 +66,9 @@ export function bytesIn(value: unknown, key: string): unknown {
 }
 
 /**
- * Encodes arguments or a result, with bytes at any depth.
- * @param frames gets the base64 of long bytes. The JSON has its index.
- * @throws TypeError if they cannot travel.
+ * Encodes arguments or a result as JSON, with bytes at any depth.
+ * @param frames collects large binary data as base64. The JSON then has an index into `frames` instead.
+ * @throws TypeError if the value cannot be serialized.
  */
 export function pack(value: unknown, isExact = false, frames?: string[]): string {
   let count = 0

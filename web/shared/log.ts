@@ -5,14 +5,14 @@ import type { LogLevel } from '../../protocol/log/log.ts'
 /** The most severe comes first. */
 export const LEVELS: readonly LogLevel[] = ['error', 'warning', 'info', 'debug']
 export const SEARCH_LENGTH_MAX = 200
-/** The rows of one reply. */
+/** The most rows in one reply. */
 export const PAGE_ROWS_MAX = 200
 
 /** The choices of a user. */
 export interface LogFilter {
   /** This level and more severe ones. */
   readonly level: LogLevel
-  /** A name, so that the choice outlasts a restart of the node. */
+  /** Only rows of the node with this name. It is a name instead of a uuid, so that the filter survives a restart of the node. */
   readonly node?: string | undefined
   /** A row has to contain all of these words. */
   readonly search: string
@@ -22,7 +22,7 @@ export interface LogFilter {
 export interface LogPlace {
   /** In milliseconds, by the clock of `LogPage.now`. */
   readonly at: number
-  /** Counts the rows in the order of their arrival. */
+  /** A sequence number, in the order in which rows arrived. */
   readonly id: number
 }
 
@@ -49,7 +49,7 @@ export interface LogRow extends LogPlace {
   readonly behindSeconds: number
 }
 
-/** What the history has for a query. */
+/** The result of a search in the server's log history. */
 export interface LogExcerpt {
   /** The oldest comes first. */
   readonly rows: readonly LogRow[]
@@ -65,7 +65,7 @@ export interface LogExcerpt {
 
 /** The reply to a query. */
 export interface LogPage extends LogExcerpt {
-  /** Changes when the server begins a new history, or drops a level. Then earlier replies no longer count. */
+  /** Identifies the server's history. It changes when the server starts a new one or drops a level, which invalidates earlier replies. */
   readonly history: string
   readonly lastId: number
   /** The time of day at the server, without the jumps of its clock. */

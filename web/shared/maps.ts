@@ -4,7 +4,7 @@ import type { MapEntry, MapStatus } from '../../src/libraries/maps/types.ts'
 
 /** The position of a replica in the server's log of changes. */
 export interface MapCursor {
-  /** Names one opening of the map at the server. With another one, the changes begin again. */
+  /** A random id that changes each time the server opens the map. If it differs, the server resends all changes from the start. */
   readonly opening: string
   /** The number of the last change that the copy has. */
   readonly count: number

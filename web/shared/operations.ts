@@ -3,7 +3,7 @@
 import type { RoleStatus } from '../../src/libraries/leaders/types.ts'
 import type { PeerMap } from '../../src/libraries/maps/types.ts'
 
-/** A ticket follows this path. It is relative to the page. */
+/** The path of downloads, relative to the page. A download ticket is appended to it. */
 export const DOWNLOAD_PATH = 'lyre/download/'
 
 /** A node that serves a service. */
@@ -20,7 +20,7 @@ export interface ServiceRow {
   readonly nodes: readonly ServiceNode[]
 }
 
-/** How far a node is with the latest version of an offer. `full`: it waits for free disk space. */
+/** A node's progress with the latest version of an offer. `full`: the node is waiting for free disk space. */
 export type MemberState = 'failed' | 'full' | 'behind' | 'fetching' | 'trying' | 'done'
 
 /** The latest version of an offer. */
@@ -63,7 +63,7 @@ export interface FeedRow {
   }[]
 }
 
-/** The reply to `{ overview: true }` has the parts that have changed. A text in place of a list says why the server cannot know it. */
+/** The data of the Operate view. The reply to `{ overview: true }` has only changed fields. A string says why a list is unavailable. */
 export interface Overview {
   readonly services: readonly ServiceRow[] | string
   readonly offers: readonly OfferRow[] | string
@@ -74,7 +74,7 @@ export interface Overview {
   readonly isEarly: boolean
 }
 
-/** Names a version of an offer. With `name` and `from`, a later version takes its place. */
+/** Identifies a version of an offer. If `name` and `from` are given, it also matches a later version that has replaced this one. */
 export interface OfferKey {
   readonly id: string
   readonly group: string

@@ -7,7 +7,7 @@ export interface Format {
   readonly decimals?: number | undefined
 }
 
-/** Whether a text is a number, as devices write it. With a leading zero, it is a code. */
+/** Whether a string is a decimal number, as devices write it. A string with a leading zero, such as `007`, is a code and no number. */
 export function isDecimal(text: string): boolean {
   return /^\s*[+-]?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?\s*$/i.test(text)
 }
@@ -19,7 +19,7 @@ export interface ValueRow extends Format {
   readonly node: string
   /** The key, and the path of the field: `climate.humidity`. */
   readonly key: string
-  /** How much of `key` is the key of the value, which can have dots itself. */
+  /** The length of the value's own key within `key`, before the field path. Needed because keys can contain dots too. */
   readonly keyLength: number
   readonly text: string
   /** Missing if the present value is no number. */
@@ -29,7 +29,7 @@ export interface ValueRow extends Format {
   readonly setAt: number
 }
 
-/** How much of the table a tab has. The server goes through all rows by their ids, again and again, and sends those that changed. */
+/** How far a tab's copy of the table is synced. The server scans the rows in id order, in repeated passes, and sends the changed ones. */
 export interface TableCursor {
   /** The tab has all changes up to this version. */
   readonly version: number
@@ -37,7 +37,7 @@ export interface TableCursor {
   readonly passVersion: number
   /** The pass goes on with this row. 0: a new pass begins. */
   readonly nextId: number
-  /** How many removals the tab has. */
+  /** How many row removals the tab has received. */
   readonly removals: number
 }
 
@@ -46,7 +46,7 @@ export const TABLE_START: TableCursor = { version: 0, passVersion: 0, nextId: 0,
 
 /** What has changed since a cursor. */
 export interface TableChanges {
-  /** The tab was away for long, and has to forget its rows first. */
+  /** If true, the tab must discard its rows before it applies these changes, as when it was away too long. */
   readonly isReset: boolean
   readonly removed: readonly number[]
   readonly rows: readonly ValueRow[]
@@ -63,7 +63,7 @@ export const LINES_MAX = 1_024
 /** Asks for the history of a row, from step `first` until step `last` or now. Step n begins at n times `stepMs`. */
 export type LineQuery = readonly [row: number, stepMs: number, first: number, last?: number]
 
-/** Two numbers for each step: its lowest and its highest, in the order of time. Null: there was no value. */
+/** Part of a plot line. `numbers` has two per step: the minimum and the maximum, in the order they occurred. Null: there was no value. */
 export type LinePart = readonly [
   row: number,
   stepMs: number,

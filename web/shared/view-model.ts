@@ -56,7 +56,7 @@ export interface ViewProblem {
   readonly subject: string
   readonly text: string
   readonly severity: 'problem' | 'warning'
-  /** For a loss, when the last thing was lost. */
+  /** When the problem began. For a loss, the time of the most recent loss. */
   readonly beganAt: number
   /** How many things were lost. Null unless it is a loss. */
   readonly count: number | null
@@ -75,7 +75,7 @@ export interface NodeStatus {
   readonly omittedCount: number
 }
 
-/** A running node has failed with the latest version of an offer. */
+/** A running node's failure to update to the latest version of a file offer. */
 export interface FailedUpdate {
   /** The id of the node. */
   readonly node: string
@@ -109,7 +109,7 @@ export type ViewDetails = Readonly<Record<string, readonly (readonly [string, st
 export interface Timeline {
   readonly fromAt: number
   readonly toAt: number
-  /** For each part of the time: all events, and the problems among them. */
+  /** For each time slice: the number of events, and how many of them are problems. */
   readonly bars: readonly (readonly [number, number])[]
 }
 
@@ -147,7 +147,7 @@ export interface RunPosition {
   readonly sides: readonly (readonly string[])[]
   /** Null while the run is being computed. */
   readonly result: RunResult | null
-  /** The id of the node in the finding. */
+  /** The id of the node that the run's failure (its finding) names. */
   readonly failedNode: string | undefined
 }
 
@@ -165,15 +165,15 @@ export interface ViewModel {
   readonly now: number
   readonly table?: TableChanges
   readonly lines?: readonly LinePart[]
-  /** A run has none. */
+  /** The problems that each node reports. Undefined for a simulated run. */
   readonly statuses?: readonly NodeStatus[]
-  /** What peers say about nodes that have crashed, once for each. It has no absence of a node that is listed as silent or dead. The subject is the name of the node. A run has none. */
+  /** Peers' reports of crashes, deduplicated, with the node's name as `subject`. Omits absences of silent or dead nodes. None in a run. */
   readonly crashes?: readonly ViewProblem[]
-  /** A run has none. */
+  /** The file updates that have failed on running nodes. Undefined for a simulated run. */
   readonly failedUpdates?: readonly FailedUpdate[]
-  /** The listed devices without a node, except owners and dismissed ones. The id dismisses one. */
+  /** The devices in the device list that have no node here, except owners and dismissed devices. Send a device's id to dismiss it. */
   readonly missingDevices?: readonly ViewDevice[]
-  /** A run has none. */
+  /** Which nodes have not answered the server yet. Undefined for a simulated run. */
   readonly answers?: Answers
   readonly nodes: readonly ViewNode[]
   readonly links: readonly ViewLink[]
@@ -191,7 +191,7 @@ export interface Invitation {
   readonly code: readonly string[]
 }
 
-/** What does not depend on the query. */
+/** The parts of the page's data that do not depend on the query. */
 export interface PageFacts {
   /** Null if only this machine can open the page. */
   readonly invitation: Invitation | null
@@ -202,7 +202,7 @@ export interface PageFacts {
   readonly canAct: boolean
 }
 
-/** Whether an event is about the chosen node, or else about the chosen group. @param members the ids in that group. */
+/** Whether an event involves the chosen node or, if none is chosen, the chosen group. @param members the node ids in that group. */
 export function concerns(
   event: Pick<Moment, 'node' | 'peer' | 'group'>,
   { node, group }: ViewQuery,

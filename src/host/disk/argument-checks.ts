@@ -4,7 +4,7 @@ import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { DiskEncoding, DiskFlags } from '../host.ts'
 
-/** @throws UsageError unless it is a text that systems accept. */
+/** @throws UsageError unless `path` is a string without NUL characters. */
 export function checkPath(path: string): string {
   if (typeof path === 'string' && !path.includes('\0')) return path
   throw new UsageError(`a path has to be a string without NUL, not ${JSON.stringify(path)}`)
@@ -27,7 +27,7 @@ export function checkMode(mode: number): number {
   return checkCount('mode', mode, 0o177777) & 0o7777
 }
 
-/** @returns whether a text is wanted. @throws UsageError if the encoding is not UTF-8. */
+/** Whether the caller asks for a string instead of bytes. @throws UsageError if the encoding is not UTF-8. */
 export function isText(given: DiskEncoding | { readonly encoding?: unknown } | undefined): boolean {
   const encoding = typeof given === 'object' ? given?.encoding : given
   if (encoding === undefined || encoding === null) return false
@@ -45,7 +45,7 @@ export function secondsOf(time: number | { getTime(): number }): number {
 /** The options of a function of a disk. */
 interface KnownOptions {
   readonly obeyed?: readonly string[]
-  /** Options of node:fs that the disk lacks, each with the value that changes nothing. */
+  /** Options of node:fs that the disk does not support, each with its default value, which is accepted without a warning. */
   readonly fixed?: Readonly<Record<string, unknown>>
 }
 
@@ -68,9 +68,9 @@ const OPTIONS = {
   'rmdir()': { fixed: { recursive: false, maxRetries: 0 } },
 } satisfies Record<string, KnownOptions>
 
-/** Warns of misspelt options, and of those that only node:fs obeys. The nodes of a machine share its disk, so none emits the warning. */
+/** Warns of misspelt options and unsupported node:fs options. It prints to the console, because a disk belongs to no single node. */
 export function warnOfIgnored(call: keyof typeof OPTIONS, given: unknown): void {
-  // A number is a mode, or the index in `paths.map(disk.stat)`.
+  // Ignore a number: it is either a file mode, or the index that `paths.map(disk.stat)` passes.
   if (given === undefined || given === null || typeof given === 'number') return
   const { obeyed = [], fixed = {} }: KnownOptions = OPTIONS[call]
   const options = typeof given === 'string' ? { encoding: given } : given

@@ -1,14 +1,14 @@
-// The synchronous steps from which storage, locks and replaced files are made.
+// Synchronous file helpers, used by storage, folder locks and file replacement.
 
 import { codeOf, isMissing } from '../../base/files.ts'
 import type { DiskStats } from '../host.ts'
 import { type FileSystem, UNSYNCABLE } from './file-system.ts'
 
-/** Files of Lyre are always smaller. */
+/** The largest file that readText() reads. Lyre's own files are always smaller. */
 const FILE_BYTES_MAX = 1_048_576
 const FIRST_READ_BYTES = 4_096
 
-/** Like join(), but `..` stays for the system to read: behind a link, it leads somewhere else than the text suggests. */
+/** Like join(), but leaves `..` for the OS to resolve, because after a symbolic link it leads to the parent of the link's target. */
 export function pathIn(fs: FileSystem, folder: string, path: string): string {
   const { isAbsolute, join, sep } = fs.path
   if (isAbsolute(path)) return path
@@ -67,7 +67,7 @@ export function readUpTo(fs: FileSystem, file: number, bytesMax: number): Uint8A
   return bytes.subarray(0, done)
 }
 
-/** A copy with zeros at its end. */
+/** Copies `bytes` into an array of `length` bytes, padded with zeros. */
 export function extended(bytes: Uint8Array, length: number): Uint8Array {
   const longer = new Uint8Array(length)
   longer.set(bytes)
@@ -81,7 +81,7 @@ export function writeAll(fs: FileSystem, file: number, bytes: Uint8Array): void 
   }
 }
 
-/** @throws Error if a write took nothing, because trying again would never end. */
+/** @throws Error if a write wrote 0 bytes, because retrying would loop forever. */
 export function checkWritten(count: number): number {
   if (count === 0) throw new Error('the disk takes no more bytes')
   return count

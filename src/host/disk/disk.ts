@@ -44,7 +44,7 @@ export function createDisk(fs: FileSystem): Disk {
       }
     }
   const readFile = (path: string, encoding: DiskEncoding) => {
-    // The flag `a+` is ignored, so the file may be missing.
+    // Warn of ignored options such as the flag `a+`, with which node:fs would create a missing file.
     warnOfIgnored('readFile()', encoding)
     return closeAfter(open(path), (file) => file.readFile(encoding))
   }
@@ -122,7 +122,7 @@ function renaming({ request }: FileSystem): Disk['rename'] {
   return async (from, to) => await request('rename', checkPath(from), checkPath(to))
 }
 
-/** The members that a disk has only if its file system can do their work. */
+/** The optional methods of `Disk` that this file system supports. */
 function optionalOf({ cloneFile, memoryOf }: FileSystem): Pick<Disk, 'cloneFile' | 'whyVolatile'> {
   const members: ReturnType<typeof optionalOf> = {}
   if (cloneFile !== undefined) {
@@ -149,13 +149,13 @@ function descriptorOf(
   return fs.request('open', checkPath(path), opening)
 }
 
-/** Programs may give open() the options of writeFile(). Their `flag` changes nothing if it repeats `flags`. */
+/** Removes the option `flag` if it equals `flags`, because programs may pass the options of writeFile() to open(). */
 function withoutFlag(options: number | DiskWriteOptions, flags: DiskFlags): unknown {
   const isRepeated = typeof options === 'object' && options?.flag === flags
   return isRepeated ? { ...options, flag: undefined } : options
 }
 
-/** A function that takes only a path here, and also options in node:fs. */
+/** Creates a disk method that takes only a path, and warns of any options that its node:fs counterpart would take. */
 function atPath<Name extends 'stat' | 'lstat' | 'rmdir' | 'readlink' | 'realpath'>(
   fs: FileSystem,
   name: Name,
@@ -194,7 +194,7 @@ async function remove(
   { recursive = false, force = false }: { readonly recursive?: boolean; readonly force?: boolean },
 ): Promise<void> {
   try {
-    // With a separator at its end, the path of a link would lead into its target.
+    // Strip trailing separators, because with them the path of a symbolic link refers to the link's target.
     const own = path.replace(fs.path.sep === '/' ? /(?<=[^/])\/+$/ : /(?<=[^/\\:])[/\\]+$/, '')
     if (!(await fs.request('lstat', own)).isDirectory()) return await fs.request('unlink', own)
     if (!isOn(recursive)) {

@@ -52,7 +52,7 @@ export interface FileSystem {
   ): Promise<ReturnType<FileCalls[Name]>>
   /** Syncs the whole file systems that have these paths. @returns false if it cannot promise that all of them are synced. */
   syncVolumes?(paths: readonly string[]): Promise<boolean>
-  /** What keeps a folder only in memory, such as `a tmpfs`. */
+  /** Names the in-memory file system that holds a folder, such as `a tmpfs`. Undefined if none is known. */
   readonly memoryOf?: (path: string) => string | undefined
   readonly cloneFile?: Disk['cloneFile']
   readonly startBulkWriter?: StartBulkWriter
@@ -66,7 +66,7 @@ export interface FileSystem {
   draw(): string
   /** Describes this process for a lock file. The first word is its pid. */
   describeProcess(): string
-  /** Whether the process that wrote such a description at `writtenAt` is running. */
+  /** Whether a process is still running. @param description its result of describeProcess(), written at `writtenAt`. */
   isRunning(description: string, writtenAt: number): boolean
   /**
    * Takes an OS-level lock on a folder. It needs no free disk space, and also works between processes that isRunning() cannot see.
@@ -77,7 +77,7 @@ export interface FileSystem {
 
 /** A lock of `FileSystem.occupy()`. */
 export interface SystemLock {
-  /** False if it was removed, or another folder has taken the path. */
+  /** False if the lock was removed, or if the folder was replaced by another at the same path. */
   isIntact(): boolean
   /** A warning with advice if the lock may not be exclusive. */
   doubt(): string | undefined

@@ -18,7 +18,7 @@ import type { FileSystem, SystemLock } from './file-system.ts'
 
 /** The name of the lock in its folder. */
 export const LOCK = 'lyre.lock'
-/** Removing a lock never takes a process this long. */
+/** After this time, the `.clear` file of a process that is removing a stale lock counts as stale itself. */
 const CLEAR_MS = 10_000
 const FULL: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG']
 const MODE = 0o644
@@ -26,13 +26,13 @@ const MODE = 0o644
 /** The paths of locks that a process has released but could not remove, because its disk failed or was read-only. */
 const released = new WeakMap<FileSystem, Set<string>>()
 
-/** The lock of a folder that this process has. */
+/** A folder lock that this process holds. */
 export interface Claim {
   release(): void
   /**
-   * Restores the parts of the lock that are missing, as after a full disk or a restored backup.
-   * @returns why another process may have the folder too, and what to do.
-   * @throws UsageError if the folder was moved away, or another process has the one that is there now.
+   * Restores missing parts of the lock, as after a full disk or a restored backup.
+   * @returns a warning with advice if another process may be using the folder too.
+   * @throws UsageError if the folder was moved away, or another process has locked the folder that is now at its path.
    */
   renew(): string | undefined
 }
@@ -92,7 +92,7 @@ export function claimFolder(fs: FileSystem, folder: string): Claim {
         if (systemLock?.isIntact() === false) occupy()
         if (!hasFile()) write()
       } catch (error) {
-        // Other errors are those of the disk, which the write that follows reports.
+        // Ignore disk errors here, because the caller's next write reports them.
         if (error instanceof UsageError) throw error
       }
       if (!isForbidden(fs, path)) return systemLock?.doubt()
@@ -111,7 +111,7 @@ function isForbidden(fs: FileSystem, path: string): boolean {
   }
 }
 
-/** @returns whether a process that has ended left the lock file. @throws UsageError if a running one has it. */
+/** @returns whether a process that has ended left a stale lock file. @throws UsageError if a running process holds the lock. */
 function checkOwner(fs: FileSystem, folder: string, path: string): boolean {
   const owner = ownerOf(fs, path)
   if (!owner?.isRunning) return owner !== undefined
@@ -134,7 +134,7 @@ function releaseFile(fs: FileSystem, path: string, text: string): void {
   }
 }
 
-/** The process that has a lock, or had it when it died. */
+/** Reads which process wrote a lock file, and checks whether it is still running. Undefined if there is no lock file. */
 function ownerOf(
   fs: FileSystem,
   path: string,
@@ -145,14 +145,14 @@ function ownerOf(
   if (text === undefined && !statOf(fs, path, 'lstat')?.isSymbolicLink()) return undefined
   const [pid = ''] = (text ?? '').split(' ')
   const ageMs = Math.abs(fs.date() - writtenAt)
-  // A description can contain the time of the boot, which varies, so only the numbers are compared.
+  // Compare only the pids, because the boot time in a process description can vary between calls.
   const isReleased = released.get(fs)?.has(path) && fs.describeProcess().startsWith(`${pid} `)
   return { pid, isRunning: !isReleased && fs.isRunning(text ?? '', writtenAt), ageMs }
 }
 
 /**
- * Removes the lock of a dead process. Only one process at a time may do this, and it checks the lock again. No process can get
- * a new lock while the old one exists.
+ * Removes the lock file of a dead process. A second lock, `.clear`, lets only one process at a time recheck and remove it. This cannot
+ * remove a new lock by mistake, because none can be created while the old one exists.
  */
 function clear(fs: FileSystem, path: string): void {
   const clearLock = `${path}.clear`
@@ -182,7 +182,7 @@ function lock(fs: FileSystem, path: string): boolean {
     return true
   } catch (error) {
     if (codeOf(error) === 'EEXIST') return false
-    // FAT, Android and others refuse links, each with its own code. Any other problem also occurs at the next attempt.
+    // Fall back to creating the file directly. FAT, Android and others refuse hard links with various codes, and other errors will recur.
   } finally {
     if (exists(fs, temporary)) remove(fs, temporary)
   }
@@ -211,11 +211,11 @@ function describeIn(fs: FileSystem, path: string): void {
   }
 }
 
-/** The next process may belong to another user, and the umask must not hide the holder from it. */
+/** Makes a lock file world-readable despite the umask, so that another user's process can see who holds the lock. */
 function letAllRead(fs: FileSystem, file: number): void {
   try {
     fs.call('fchmod', file, MODE)
   } catch {
-    // FAT has one mode for all files.
+    // Ignore the error, because FAT has one mode for all files.
   }
 }

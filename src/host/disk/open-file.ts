@@ -151,7 +151,7 @@ export class OpenFile implements DiskFile {
     })
   }
 
-  /** Windows neither truncates a file that is open for appending, nor syncs one that is open for reading. Opening it again helps. */
+  /** Runs `act`, and on EPERM retries with the file reopened as `r+`. Windows cannot truncate in append mode, or sync in read mode. */
   async #change(file: number, act: (file: number) => Promise<void>): Promise<void> {
     try {
       await act(file)

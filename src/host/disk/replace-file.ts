@@ -1,4 +1,4 @@
-// Replaces a small file with calls that block, by the steps of saveFile().
+// Replaces a small file with synchronous calls, using the same steps as saveFile().
 
 import { codeOf } from '../../base/files.ts'
 import type { WriteOptions } from '../host.ts'
@@ -30,9 +30,9 @@ export function replaceFile(
 }
 
 /**
- * The same, but the process goes on during the syncs, which can take seconds. All other calls block, so a later write cannot be
- * overtaken.
- * @param isLatest false once a later write has begun. This one then changes nothing more, and rejects.
+ * Like replaceFile(), but the fsyncs are asynchronous, because they can take seconds. All other calls are synchronous, so this write cannot
+ * overwrite a later one.
+ * @param isLatest returns false once a later write has begun. This write then changes nothing more, and rejects.
  */
 export async function replaceFileSoon(
   fs: FileSystem,
@@ -71,7 +71,7 @@ function makeFolderOf(fs: FileSystem, path: string, { isPublic }: WriteOptions):
   try {
     if (isPublic) fs.call('chmod', folder, 0o755)
   } catch {
-    // FAT has no modes.
+    // Ignore the error, because FAT has no file modes.
   }
 }
 

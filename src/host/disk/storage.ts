@@ -14,12 +14,12 @@ export function createStorage(fs: FileSystem): Storage {
 }
 
 function folderOf(fs: FileSystem, given: string): Folder {
-  // Only shells expand the tilde. A folder that really has this name keeps its data.
+  // Expand `~` here, because no shell may have done so. If a path with a literal `~` exists, keep using it, so that its data is not lost.
   const isAtHome = /^~([/\\]|$)/.test(given) && !exists(fs, given)
   const folder = isAtHome
     ? attempt(`cannot find ${given}`, () => pathIn(fs, fs.home(), `.${given.slice(1)}`))
     : given
-  // The program may change its working directory.
+  // Resolve the path now, because the program may change its working directory later.
   const pinned = attempt(`cannot find ${given}`, () =>
     fs.path.isAbsolute(folder) ? folder : pathIn(fs, fs.path.resolve('.'), folder),
   )
@@ -97,7 +97,7 @@ function explained(what: string, error: unknown): UsageError {
   return new UsageError(`${what}: ${reason}`, { cause })
 }
 
-/** A file is not absent if a link on its path leads nowhere, for example to a disk that is not mounted. @throws Error then. */
+/** @throws Error if the path has a dangling link, for example to an unmounted disk. The file must then not be treated as absent. */
 function checkLinks(fs: FileSystem, path: string): void {
   const parent = fs.path.dirname(path)
   if (exists(fs, path) || parent === path) return

@@ -24,7 +24,7 @@ export interface StepDisk {
   sync(folder: string): MaybePromise<void>
 }
 
-/** A part of `DiskFile`. */
+/** The methods of `DiskFile` that replace() needs, either synchronous or asynchronous. */
 export interface StepFile {
   stat(): MaybePromise<DiskStats>
   readFile(): MaybePromise<Uint8Array>
@@ -49,7 +49,7 @@ export interface Replacement {
   readonly like?: string | undefined
   /** Returns 12 hexadecimal digits for the name of a temporary file. They differ at each call. */
   draw(): string
-  /** By folder: when it was last searched for stale temporary files. Without it, each replacement lists its folder. */
+  /** When each folder was last scanned for stale temporary files. Without this map, every replacement scans its folder. */
   readonly sweptAt?: {
     get(folder: string): number | undefined
     set(folder: string, at: number): unknown
@@ -182,7 +182,7 @@ function* copyPermissions(disk: StepDisk, file: StepFile, path: string, isSecret
   }
 }
 
-/** A power failure leaves its temporary file behind, which may contain a key. */
+/** Removes temporary files that a power failure left behind, because they may contain a key. */
 function* removeStaleFiles(
   disk: StepDisk,
   folder: string,

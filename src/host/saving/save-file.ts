@@ -42,7 +42,7 @@ export function saveFile(
     let count = 0
     const draw = randomNameOf.get(disk) ?? (() => (count++).toString(16).padStart(12, '0'))
     const { queue, sweptAt } = sharedOf(disk)
-    // The program may change its buffer while the call waits.
+    // Copy the bytes, because the program may change its buffer while the save is queued.
     const content = { bytes: bytesOf(data).slice(), mode, isSecret: false, draw, sweptAt }
     await queue.save(path, content)
   }
@@ -52,7 +52,7 @@ export function saveFile(
   })
 }
 
-/** A promise that reports its failure if it has no handler. An unhandled rejection, as for a full SD card, would end the program. */
+/** A promise that reports an unhandled failure, such as a full SD card, instead of ending the program with an unhandled rejection. */
 class Outcome extends Promise<undefined> {
   #isAsked = false
 
@@ -113,7 +113,7 @@ function checkPlace(call: string, disk: Disk, path: string): void {
   }
 }
 
-/** A file counts as not saved yet only where saveFile() could create it. */
+/** @throws UsageError if the file's folder is missing. saveFile() could not create the file then, so it is not merely unsaved. */
 async function checkFolder(disk: Disk, path: string): Promise<void> {
   await awaitSteps(follow(disk, path)).catch((cause: unknown) => {
     if (codeOf(cause) !== 'ENOENT') throw cause

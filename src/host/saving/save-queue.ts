@@ -1,5 +1,5 @@
-// The order of saveFile() and loadFile() on one disk. Saves keep their order, so that an index is never ahead of its data. A load
-// waits only for the saves of its own file.
+// Orders the saveFile() and loadFile() calls on one disk. Saves run in call order, so that a program's index file is never ahead of its
+// data files. A load waits only for the saves of its own file.
 
 import { SerialQueue } from '../../base/serial-queue.ts'
 import type { Disk } from '../host.ts'
@@ -19,7 +19,7 @@ export class SaveQueue {
   readonly #fileJobs = new Map<string, SerialQueue>()
   /** By file: the end of its last save. */
   readonly #latest = new Map<string, Promise<void>>()
-  /** The last save, until it begins. Only that one can take newer content without changing the order. */
+  /** The last queued save, until it starts. Only this save can be given newer content without reordering the writes. */
   #last: Save | undefined
 
   constructor(disk: Disk) {

@@ -31,7 +31,7 @@ export function resolve(name: string): Promise<readonly string[]> {
   })
 }
 
-/** Node.js reports the number of such an error with the wrong sign and without a name. */
+/** The error name for a failure to list interfaces. Node.js reports only its errno, and with the wrong sign. */
 function reasonOf(error: unknown): string {
   const { errno, message } = error as NodeJS.ErrnoException
   return errno === undefined ? message : getSystemErrorName(-Math.abs(errno))

@@ -15,8 +15,8 @@ const FUSE = 0x65735546
 let knownId: string | undefined
 
 /**
- * Creates a clock that counts sleep. It follows `now`, which is finer, and jumps forward when the uptime of the system is ahead
- * by more than its step. So it never goes back.
+ * Creates a monotonic clock that includes time spent suspended. It follows the more precise `now`, and jumps forward when the system's
+ * uptime is ahead by more than its resolution, STEP_MS.
  */
 export function createUptime(now: () => number): () => number {
   let offsetMs = Number.NEGATIVE_INFINITY
@@ -43,11 +43,11 @@ function describeBoot(): string | undefined {
       return run('/usr/sbin/sysctl', '-n', 'kern.bootsessionuuid').trim()
     }
     if (process.platform !== 'win32') {
-      // The uptime of such a container begins with its first process, while the kernel keeps its id.
+      // In an LXC container, uptime starts with process 1 while the kernel's boot id stays the same. So use that process's start time.
       if (hasOwnUptime()) return startOf(1)
       return fs.readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim() + timeOffsets()
     }
-    // Windows only counts its boots.
+    // Windows has no boot id, so use the host name and the boot counter.
     const count = /0x[\da-f]+/i.exec(run('reg', 'query', WINDOWS_KEY, '/v', 'BootId'))?.[0]
     return count && `${os.hostname()} ${count}`
   } catch {
@@ -55,7 +55,7 @@ function describeBoot(): string | undefined {
   }
 }
 
-/** A time namespace shifts the uptime, while the kernel keeps its id. Empty if nothing is shifted. */
+/** The offsets of this process's time namespace, or empty if there are none. They shift the uptime without changing the boot id. */
 function timeOffsets(): string {
   try {
     const offsets = fs.readFileSync('/proc/self/timens_offsets', 'utf8')

@@ -64,10 +64,10 @@ const record: Cipher = {
   },
 }
 
-/** The form in which Node.js uses our secret keys. To make it from the bytes takes longer than using it. */
+/** Caches the KeyObject of each secret key, because importing a key takes longer than using it. */
 const privateKeys = new WeakMap<Uint8Array, KeyObject>()
 
-/** Not generateKeyPairSync(): on Node.js 20, a garbage collection during the export of such a key freezes the process. */
+/** Avoids generateKeyPairSync(), because on Node.js 20 a garbage collection while its key is exported freezes the process. */
 export function createKeyPair(): KeyPair {
   return keyPairOf(nodeCrypto().randomFillSync(new Uint8Array(32)))
 }

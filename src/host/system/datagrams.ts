@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { NetworkError } from '../../errors.ts'
 import type { Address, DatagramHandlers, DatagramSocket, Datagrams } from '../host.ts'
 
-/** Names the loopback interface for multicast on all systems. */
+/** The address that selects the loopback interface for multicast on all systems. */
 const LOOPBACK = '127.0.0.1'
 const ANY_IPV6 = '::'
 

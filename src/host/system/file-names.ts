@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 
 const ESCAPE = 0xdc00
-/** With the flag `u`, this does not match halves of pairs. */
+/** Matches the lone surrogate that stands for an invalid byte. The flag `u` keeps it from matching half of a surrogate pair. */
 const ESCAPED = /([\udc80-\udcff])/u
 const CHARACTER_BYTES = [1, 2, 3, 4]
 
@@ -15,7 +15,7 @@ export function encodePath(path: string): string | Buffer {
   return Buffer.concat(path.split(ESCAPED).map(encode))
 }
 
-/** A text from which encodePath() gets the same bytes again. */
+/** Decodes a path losslessly, so that encodePath() returns the same bytes. */
 export function decodePath(bytes: Buffer): string {
   if (isUtf8(bytes)) return bytes.toString()
   let text = ''

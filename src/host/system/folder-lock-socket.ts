@@ -10,13 +10,13 @@ import { encodePath } from './file-names.ts'
 
 const SOCKET = /^\.lyre-[\da-f]{12}\.sock$/
 const ATTEMPTS_MAX = 10
-/** Contenders that have seen each other try again within this time. */
+/** The longest random backoff before a retry, when several processes contend for the lock. */
 const PAUSE_MS_MAX = 100
-/** A thread starts within this time, except on a machine that is overloaded. */
+/** How long to wait for the probing thread. Only an overloaded machine takes longer to start a thread. */
 const PROBE_MS = 20_000
 const [UNKNOWN, LISTENS, ENDED] = [0, 1, 2]
 
-/** The system queues a connection also for a process that is frozen, and says EAGAIN when that queue is full. */
+/** Worker code that connects to each socket. EAGAIN also counts as listening, because it means a full backlog, as of a frozen process. */
 const PROBE = `
 const { paths, states } = require('node:worker_threads').workerData
 let rest = paths.length
@@ -47,7 +47,7 @@ export function occupy(folder: string): SystemLock | 'taken' | undefined {
     const inode = inodeOf(`${own.folder}/${own.name}`)
     if (rivals.length === 0 && inode !== undefined) {
       return {
-        // A restored copy of the socket has its name, but no process.
+        // Compare inodes, because a socket file restored from a backup has the same name, but no process listens on it.
         isIntact: () => inodeOf(`${folder}/${own.name}`) === inode,
         doubt: () => doubtAbout(unchecked().map((name) => `${folder}/${name}`)),
         release: own.close,
@@ -110,8 +110,8 @@ function namesIn(folder: string): string[] {
 }
 
 /**
- * Removes the sockets whose process has ended.
- * @returns `rivals`: those that have a process. `unchecked()`: those that are not known to have none, because the answer may come late.
+ * Probes the sockets, and removes those whose process has ended.
+ * @returns `rivals`: the sockets with a live process. `unchecked()`: the sockets not yet known to be dead, since a probe may finish late.
  */
 function check(
   folder: string,
@@ -130,7 +130,7 @@ function check(
   return { rivals: having(LISTENS), unchecked: () => [...having(UNKNOWN), ...having(LISTENS)] }
 }
 
-/** Connects in a worker thread, because Node.js can block on a thread but not on a connection. A late thread still writes the result. */
+/** Probes sockets in a worker, because Node.js can block on a thread but not on a connection. Results may arrive after the timeout. */
 function probe(paths: readonly string[]): Int32Array {
   const states = new Int32Array(new SharedArrayBuffer(4 * (1 + paths.length)))
   try {
@@ -140,7 +140,7 @@ function probe(paths: readonly string[]): Int32Array {
     worker.unref()
     Atomics.wait(states, 0, 0, PROBE_MS)
   } catch {
-    // The process may not start threads.
+    // The process may lack permission to start threads. The states then stay UNKNOWN.
   }
   return states.subarray(1)
 }

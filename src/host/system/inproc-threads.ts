@@ -1,4 +1,4 @@
-// Finds the thread that has bound a name of `inproc`, and hands it one end of a MessageChannel.
+// Finds the thread that has bound an `inproc` name, and hands it one end of a MessageChannel.
 
 import type { BroadcastChannel, MessagePort } from 'node:worker_threads'
 import type { SocketThreads, StreamTaker, ThreadDial } from '../socket-host.ts'
@@ -13,7 +13,7 @@ interface Place {
   readonly copyId: string
 }
 
-/** With a place, it says that the name is bound there. Without one, it asks for the name. */
+/** A broadcast between threads. With `place`, it announces where the name is bound. Without `place`, it asks who has bound the name. */
 interface Notice {
   readonly name: string
   readonly place?: Place
@@ -33,7 +33,7 @@ let here: Place | undefined
 let hasWarned = false
 
 export function systemThreads(): SocketThreads {
-  // These runtimes cannot count the listeners of a channel, so workers have to inherit the claims from the start.
+  // Bun and Deno cannot count a channel's listeners, so create the shared counter of ZAP handlers now, for later workers to inherit.
   if ('bun' in process.versions || 'deno' in process.versions) inheritedClaims()
   return { isWorker: () => !workerThreads().isMainThread, offer, seek, claimHandler, hasHandler }
 }

@@ -1,4 +1,4 @@
-// Loads node:crypto when it is first needed. That takes about as long as loading all sockets, and most of them never need it.
+// Loads node:crypto on first use, because it takes about as long to load as the whole socket library, and most sockets never need it.
 
 import type * as NodeCrypto from 'node:crypto'
 

@@ -5,7 +5,7 @@ import { type Readable, Writable } from 'node:stream'
 
 type Chunk = string | Uint8Array
 
-/** Takes the text of one source. */
+/** Receives the chunks of one source, and passes them on as lines. */
 export interface LineWriter {
   write(chunk: Chunk): void
   /** Passes on the last line if it had no line feed. More chunks may follow. */
@@ -15,17 +15,17 @@ export interface LineWriter {
 /** Takes the lines of all sources. */
 export interface LineSink {
   writer(): LineWriter
-  /** The sources support backpressure, so the sink may make them wait from now on. */
+  /** Tells the sink that its sources support backpressure, so it may make them wait from now on. */
   pace(): void
   readonly isWaiting: boolean
-  /** Calls back at the end of the present wait. */
+  /** Calls back when the sink stops applying backpressure. */
   afterWait(callback: () => void): void
 }
 
 /** The stream in front of a sink. Writing never fails, also after end(). */
 export class LineStream extends Writable {
   readonly #sink: LineSink
-  /** Takes the chunks that no pipe has written. */
+  /** The writer for chunks that are written directly instead of through a pipe. */
   readonly #own: LineWriter
   /** The open pipes, each with the function that closes it. */
   readonly #pipes = new Map<Readable, () => void>()
@@ -45,7 +45,7 @@ export class LineStream extends Writable {
 
   override write(chunk: Chunk, ...rest: unknown[]): boolean {
     const sink = this.#sink
-    // pipeline() writes the chunks of a generator without a pipe.
+    // A `drain` listener shows that the source supports backpressure, even without a pipe, as when pipeline() writes from a generator.
     if (this.listenerCount('drain') > 0) sink.pace()
     const writer = this.#next?.chunk === chunk ? this.#next.writer : this.#own
     this.#next = undefined

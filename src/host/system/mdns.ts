@@ -17,8 +17,8 @@ import type {
 /** The multicast group, for all ports (RFC 6762). */
 const GROUP = '224.0.0.251'
 /**
- * Whether a socket can be bound to the group. A socket that is bound to all addresses would take packets from the responder of
- * this machine (mdns.md 7). BSD would send from the address of the group, and Windows refuses it.
+ * Whether a socket can be bound to the multicast group's address. Binding to all addresses instead would take packets away from this
+ * machine's mDNS responder (mdns.md 7). False on BSD, which would use the group as the source address, and on Windows, which refuses.
  */
 const IS_GROUP_ONLY = process.platform === 'linux' || process.platform === 'android'
 /** The largest packet that is allowed (RFC 6762, 17). */
@@ -66,7 +66,7 @@ interface Codec {
 export const systemMulticastDns: MulticastDns = {
   async open(options, handlers) {
     const { address, port } = options
-    // Load the package first, because nothing may happen to the socket while it waits.
+    // Load the package before opening the socket, so that no socket event can occur while the import is pending.
     await import('multicast-dns')
     const socket = createSocket({ type: 'udp4', reuseAddr: true })
     try {
@@ -151,7 +151,7 @@ class SystemMulticastDnsSocket implements MulticastDnsSocket {
     )
     socket.on('error', fail)
     socket.on('message', (octets, from) => {
-      // Port 0 is forged, and could not be answered.
+      // Drop packets from port 0, because that source is forged and cannot be answered.
       if (from.port > 0 && admits(octets, options.labels)) gate.emit('message', octets, from)
     })
   }
@@ -172,7 +172,7 @@ class SystemMulticastDnsSocket implements MulticastDnsSocket {
 
 /** The types of records that are read: A, PTR, TXT and SRV. */
 const READ_TYPES: readonly number[] = [1, 12, 16, 33]
-/** The offset of the name in the data of two types. */
+/** The offset of the domain name within the record data, for PTR (12) and SRV (33) records. */
 const NAMES_AT: ReadonlyMap<number, number> = new Map([
   [12, 0],
   [33, 6],

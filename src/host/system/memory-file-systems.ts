@@ -20,7 +20,7 @@ const MEMORY_TYPES: ReadonlyMap<number, string> = new Map([
   [0x858458f6, 'ramfs'],
 ])
 const MEMORY_DEVICE = /^\/dev\/z?ram\d/
-/** A folder of a tmpfs has this size for each of its entries. */
+/** Each entry of a tmpfs folder adds this many bytes to the folder's size. */
 const TMPFS_ENTRY_BYTES = 20
 
 /** What keeps a folder in memory, or would once it is created. Undefined if it is on a disk, or the system does not tell. */
@@ -28,7 +28,7 @@ export function memoryOf(path: string): string | undefined {
   if (process.platform !== 'linux') return undefined
   try {
     const folder = encodePath(nearestFolder(path))
-    // A kernel with 32 bits extends the sign of the type.
+    // Mask the type, because a 32-bit kernel sign-extends it.
     const type = MEMORY_TYPES.get(
       Number(fs.statfsSync(folder, { bigint: true }).type & 0xffffffffn),
     )
@@ -41,7 +41,7 @@ export function memoryOf(path: string): string | undefined {
     const isVolatile = mount.type === 'overlay' && writesToMemory(mount, mounts)
     return isVolatile ? `the upper layer of the overlay at ${mount.point}` : undefined
   } catch {
-    // The code that stores there reports a folder that cannot be used.
+    // Ignore the error, because the code that stores files in the folder reports it if it is unusable.
     return undefined
   }
 }
@@ -53,8 +53,8 @@ function nearestFolder(path: string): string {
 }
 
 /**
- * An overlay reports the figures of its upper layer. The option `upperdir` is of no use, because that path may lead elsewhere or
- * nowhere: in a container, and after an initramfs has mounted the root.
+ * Whether an overlay's upper layer is in memory, judging by statfs(), which describes that layer. The mount option `upperdir` is useless,
+ * because its path may be wrong or missing in a container, or after an initramfs has mounted the root.
  */
 function writesToMemory(overlay: Mount, mounts: readonly Mount[]): boolean {
   const upper = fs.statfsSync(overlay.point)

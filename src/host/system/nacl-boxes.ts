@@ -23,7 +23,7 @@ export const box: Cipher = {
   open: (sealed, nonce, key) => nacl.secretbox.open(sealed, nonce, key) ?? undefined,
 }
 
-/** The key of boxes for a product of X25519, as crypto_box_beforenm makes it. */
+/** Derives the box key from an X25519 shared secret, as crypto_box_beforenm does. */
 export function boxKeyOf(product: Uint8Array): Uint8Array {
   const key = new Uint8Array(32)
   lowlevel.crypto_core_hsalsa20(key, ZEROS, product, SIGMA)

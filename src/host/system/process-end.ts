@@ -24,7 +24,7 @@ function notify(end: ProcessEnd): void {
     try {
       reference.deref()?.(end)
     } catch {
-      // An error here would hide the one by which the process ends.
+      // Ignore a callback's error, because it would hide the error that is ending the process.
     }
   }
 }

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs'
 import { uptime } from 'node:os'
 import { basename } from 'node:path'
 
-/** The time of the boot is calculated from the clock, which gets corrected. No machine boots twice in this time. */
+/** Boot times this close count as the same boot, because they are calculated from the wall clock, which gets corrected. */
 const BOOT_TOLERANCE_MS = 20_000
 const TOOL_TIMEOUT_MS = 3_000
 /** Systems truncate program names to this length. */
@@ -20,8 +20,8 @@ export function describeProcess(): string {
 }
 
 /**
- * Whether the process of a result of describeProcess() is running.
- * @param writtenAt when that was written, for a description that has only a number.
+ * Whether the process that describeProcess() described is still running.
+ * @param writtenAt when the description was written. Used only if the description has nothing but a pid.
  */
 export function isRunning(description: string, writtenAt: number): boolean {
   const [number, start, boot, ...words] = description.split(' ')
@@ -43,10 +43,7 @@ function exists(pid: number): boolean {
   }
 }
 
-/**
- * The start time of a process in ticks since the machine started, and the id of that start of the machine. Empty if the system
- * does not provide them.
- */
+/** A process's start time in ticks since boot, together with the boot id. Empty if the system does not provide them. */
 export function startOf(pid: number): string {
   try {
     const [, rest = ''] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(/\) (?=[^)]*$)/)

@@ -1,4 +1,4 @@
-// Ties a node to the process that it is the main part of: signals stop the node, and its warnings go to standard error.
+// Runs a node as the main part of a process: signals stop the node, and its warnings go to standard error.
 
 import { LyreError } from '../../errors.ts'
 
@@ -20,7 +20,7 @@ const EXIT_MS = 2_000
 const REPEAT_MS = 1_000
 
 /**
- * Starts the node. Whenever it runs, a signal stops it and ends the process.
+ * Starts the node. While the node is running, a signal stops it and ends the process.
  * @param listen adds a listener that the handlers of the program cannot disturb.
  * @param own the process of the program. In a simulation it is not the real one.
  * @throws the errors of start().
@@ -31,7 +31,7 @@ export async function startAsProgram(
   own: ProgramProcess = process,
 ): Promise<void> {
   node.on('warning', ({ text }) => {
-    // Peers choose parts of the text, which must not control the terminal.
+    // Replace control characters, because peers choose parts of the text and must not control the terminal.
     const line = `${node.name}: ${text}`.replaceAll(/\p{Cc}/gu, ' ')
     if (node.listenerCount('warning') === 1) console.error(line)
   })
@@ -70,7 +70,7 @@ export function isCausedBySignal(own: object, error: unknown): boolean {
   return ending.has(own) && error instanceof LyreError
 }
 
-/** Lets the process end with 0, unless it has handlers of its own or a real fault. */
+/** Makes the process exit with code 0 after a signal, unless the program has its own handlers or an unrelated error occurs. */
 function endQuietly(own: ProgramProcess): void {
   if (ending.has(own)) return
   ending.add(own)

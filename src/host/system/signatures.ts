@@ -7,7 +7,7 @@ import { nodeCrypto } from './lazy-crypto.ts'
 /** Everything before the secret key in the DER form of an Ed25519 key (RFC 8410). */
 const PKCS8 = Buffer.from('302e020100300506032b657004220420', 'hex')
 
-/** To make this form from the bytes takes longer than signing. */
+/** Caches the KeyObject of each secret key, because importing a key takes longer than signing. */
 const privateKeys = new WeakMap<Uint8Array, KeyObject>()
 
 export const signatures: Required<Pick<Ciphers, 'publicKeyOf' | 'sign' | 'verify'>> = {

@@ -18,7 +18,7 @@ const { setInterval } = timers
 const { nodeTiming } = performance
 const DELAY_MAX_MS = 2 ** 31 - 1
 
-/** Keeps the process alive while it is referenced. It is never cleared, because each wait for a message would need a new one. */
+/** A dummy timer that keeps the process alive while it is ref'd. It is reused, so that waiting for a message creates no timer. */
 let anchor: NodeJS.Timeout | undefined
 let holdCount = 0
 const watchers = new Set<ProgramHandlers>()
@@ -54,7 +54,7 @@ export const systemSocketHost: SocketHost = {
     }
   },
   warn(message, isUrgent) {
-    // emitWarning() waits for the next tick.
+    // Emit an urgent warning synchronously, because emitWarning() waits for the next tick.
     if (isUrgent) process.emit('warning', Object.assign(new Error(message), { name: 'WARNING' }))
     else process.emitWarning(message, 'WARNING')
   },

@@ -12,7 +12,7 @@ import { listenAtFile } from './unix-socket-files.ts'
 type ListenNow = (address: string, port: number, family: number, backlog: number) => void
 
 const PRIVILEGED_PORT_MAX = 1_023
-/** Other runtimes may not listen yet when their `listen()` returns. */
+/** False on Bun and Deno, where a server may not be listening yet when its `listen()` returns. */
 const IS_NODE_JS = !('bun' in process.versions || 'deno' in process.versions)
 
 /** See `SocketHost.listen()`. */
@@ -84,7 +84,7 @@ function systemPath(path: string): string {
   return process.platform === 'linux' ? path.replace(/^@/, '\0') : path
 }
 
-/** @returns a function that removes its file, if it has one. */
+/** Listens on a Unix socket. @returns a function that removes the socket's file, or undefined for an abstract socket. */
 function listenAtPath(
   server: Server,
   path: string,
@@ -98,8 +98,8 @@ function listenAtPath(
 }
 
 /**
- * Node.js reports the error only later, so its code is inferred.
- * @returns false if this runtime cannot listen at once.
+ * Starts listening synchronously. On failure it infers the error code, because Node.js reports the real error only later.
+ * @returns false if this runtime cannot listen synchronously.
  */
 function listenNow(server: Server, { address, port }: Address, backlog: number): boolean {
   const { _listen2 } = server as unknown as { _listen2?: ListenNow }

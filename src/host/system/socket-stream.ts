@@ -7,7 +7,7 @@ type Done = (error?: Error | null) => void
 
 export class SocketStream extends SystemStream {
   #socket!: Socket
-  /** Whether a write has failed. The system may still have bytes of the peer, and they are read without a pause. */
+  /** Whether a write has failed. pause() is then ignored, so that the peer's remaining bytes are still read. */
   #isBroken = false
   #hasEnded = false
 

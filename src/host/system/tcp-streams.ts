@@ -188,7 +188,7 @@ export class SystemStream implements Stream {
   }
 }
 
-/** Node.js calls this as a method of the socket. All sockets share it, because a function for each would take a hundred bytes. */
+/** The read callback, with the socket as `this`. All sockets share it, because a closure per socket would cost a hundred bytes. */
 function handleRead(this: unknown, count: number): boolean {
   const { stream } = this as Tcp
   beginRead()
@@ -208,7 +208,7 @@ export class Tcp extends Socket {
     const onread = { buffer: stream.room.bind(stream), callback: handleRead }
     super({ ...options, onread } as SocketConstructorOpts)
     this.stream = stream
-    // Otherwise, the second of two small writes may wait 40 ms for the acknowledgement of the first.
+    // Disable Nagle's algorithm. Otherwise, the second of two small writes may wait 40 ms for the acknowledgement of the first.
     this.setNoDelay(true)
   }
 

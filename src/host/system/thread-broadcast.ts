@@ -2,7 +2,7 @@
 
 import type * as WorkerThreads from 'node:worker_threads'
 
-/** The number changes with the format of the messages, because the copies may have different versions. */
+/** The prefix of all channel names. Its number versions the message format, because a process may load several versions of Lyre. */
 export const CHANNEL_PREFIX = 'lyre/zeromq/1/'
 
 /** Loads the module when it is needed, because most programs have no threads. */

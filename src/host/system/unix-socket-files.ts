@@ -24,7 +24,7 @@ export function listenAtFile(
   if (lstatSync(path, { throwIfNoEntry: false })?.isSocket() === false) {
     throw Object.assign(new Error('EADDRINUSE'), { code: 'EADDRINUSE' })
   }
-  // Node.js would report a missing folder as EACCES.
+  // Check the folder first, because listen() would report a missing folder as EACCES.
   statSync(dirname(path))
   const temporary = temporaryPathOf(path)
   const [from, to] = [resolve(temporary), resolve(path)]
@@ -36,7 +36,7 @@ export function listenAtFile(
     try {
       if (lstatSync(to, { bigint: true }).ino === inode) unlinkSync(to)
     } catch {
-      // The file is gone, or the next server replaces it.
+      // Ignore the error: either the file is already gone, or the next server will replace it.
     }
   }
   const move = (): void => {

@@ -22,9 +22,9 @@ let gatheredAmount = 0
 let turnCount = 0
 let waitlessCount = 0
 let turnedAt = 0
-/** Whether a read is being handled, and nothing was gathered before it. */
+/** Whether a stream's read handler is running, and no writes were pending when it began. */
 let isReading = false
-/** The amount at the end of the read that began this gathering. Undefined if no read began it. */
+/** The size of the pending batch at the end of the read that started it. Undefined if the batch did not start during a read. */
 let answerAmount: number | undefined
 /** How many more replies are flushed immediately at the end of their read. */
 let promptCount = 0
@@ -35,7 +35,7 @@ export function gather(callback: () => void, amount: () => number): void {
     gathering.push({ callback, amount })
     return
   }
-  // push() would allocate room for 17 entries, and most turns have one.
+  // Create an array of one entry, because push() would allocate room for 17, and most turns have only one.
   gathering = [{ callback, amount }]
   if (!isReading) setImmediate(endTurn)
 }
@@ -46,8 +46,8 @@ export function beginRead(): void {
 }
 
 /**
- * Everything that was gathered during a read is its answer. If an answer waits for the end of the turn and nothing joins it, the
- * next WAITLESS_COUNT answers leave at once.
+ * Ends a read. The writes gathered during it are its reply. If a reply waits for the end of the event loop turn and no other write joins
+ * it, waiting was useless, so the next WAITLESS_COUNT replies are flushed immediately.
  */
 export function endRead(): void {
   if (!isReading) return

@@ -1,5 +1,5 @@
-// Writes small files in a thread with calls that block, many for each message. The pool of Node.js wakes a thread and the event loop
-// for each call, which costs several times as much as the call itself.
+// Writes small files with synchronous calls in a worker thread, many files per message. The thread pool of Node.js is slower: it wakes a
+// thread and the event loop for each call, which costs several times as much as the call itself.
 
 import type { Worker } from 'node:worker_threads'
 import type { BulkWriter, WholeFile } from '../disk/file-system.ts'
@@ -56,7 +56,7 @@ type Job =
 
 type Path = string | Uint8Array
 
-/** Where a content is among the bytes of its message. */
+/** The position of one file's content in the buffer of a message to the worker. */
 interface Place {
   readonly offset: number
   readonly length: number
@@ -68,12 +68,12 @@ interface Answer {
   readonly bytes: Uint8Array<ArrayBuffer>
 }
 
-/** See `StartBulkWriter`. Network drives and virus scanners need the pool, which makes several calls at once. */
+/** See `StartBulkWriter`. Only for local disks: with network drives or virus scanners, the thread pool's concurrent calls are faster. */
 export async function startBulkWriter(folder: string): Promise<BulkWriter | undefined> {
   try {
     if (!(await isLocal(folder))) return undefined
     const { Worker } = process.getBuiltinModule('node:worker_threads')
-    // Without the limit, garbage would take several times the memory of the thread.
+    // Limit the young generation, because uncollected garbage would otherwise multiply the thread's memory use.
     const resourceLimits = { maxYoungGenerationSizeMb: 2 }
     const worker = new Worker(PROGRAM, { eval: true, execArgv: [], env: {}, resourceLimits })
     await new Promise((started, failed) => {
@@ -81,7 +81,7 @@ export async function startBulkWriter(folder: string): Promise<BulkWriter | unde
     })
     return new WriterThread(worker)
   } catch {
-    // The process may not start threads.
+    // The process may lack permission to start threads.
     return undefined
   }
 }
@@ -90,7 +90,7 @@ class WriterThread implements BulkWriter {
   readonly #worker: Worker
   readonly #ended: Promise<void>
   #isClosed = false
-  /** The next message. */
+  /** The jobs for the next message to the worker. */
   #jobs: Job[] = []
   #bytes: Answer['bytes'] | undefined
   #offset = 0

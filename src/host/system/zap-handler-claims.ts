@@ -9,7 +9,7 @@ const { clearTimeout, setImmediate, setTimeout } = timers
 /** Each thread with a handler keeps this channel open, and answers the queries on it. */
 const CLAIMS = 'claims'
 const ANSWERS = 'answers'
-/** A question is repeated after a random time, so that two threads do not keep finding each other's question. */
+/** The longest random delay before a query is repeated. The jitter keeps two threads from detecting each other's query each time. */
 const REPEAT_MAX_MS = 50
 /** How long the first question waits on a runtime that cannot count listeners. */
 const FIRST_ANSWER_MS = 100
@@ -25,7 +25,7 @@ interface Answer {
 }
 
 let answers: BroadcastChannel | undefined
-/** The claims that have answered. Only runtimes that cannot count listeners need them. */
+/** The ids of the ZAP handlers that have answered. Needed only on runtimes that cannot count a channel's listeners. */
 const heard = new Set<string>()
 let firstQuestion: Promise<void> | undefined
 let canCount: boolean | undefined
@@ -70,7 +70,7 @@ export async function hasHandler(): Promise<boolean> {
   return heard.size > 0 || Atomics.load(inheritedClaims(), COUNT) > 0
 }
 
-/** Memory that is shared with all threads that this thread starts afterwards. It has COUNT and IS_FROM_MAIN. */
+/** Shared memory that all threads started later by this thread inherit. COUNT and IS_FROM_MAIN are its indexes. */
 export function inheritedClaims(): Int32Array {
   const { getEnvironmentData, setEnvironmentData, isMainThread } = workerThreads()
   const key = CHANNEL_PREFIX + CLAIMS
@@ -81,7 +81,7 @@ export function inheritedClaims(): Int32Array {
   return cells
 }
 
-/** Whether this thread can neither count listeners nor shares its claims with the main thread. It warns once. */
+/** Whether this thread may miss ZAP handlers, because it can neither count listeners nor share memory with the main thread. Warns once. */
 function isCutOff(): boolean {
   canCount ??= countsListeners()
   if (canCount || Atomics.load(inheritedClaims(), IS_FROM_MAIN) === 1) return false
@@ -112,7 +112,7 @@ function askSoon(): void {
   })
 }
 
-/** The listener may have been the question of another thread, or a thread that is terminated before it answers. */
+/** Schedules another query, because the detected listener may be just another thread's query, or a thread that ends before it answers. */
 function repeatLater(): void {
   clearTimeout(repetition)
   repetition = setTimeout(askSoon, nodeCrypto().randomInt(1, REPEAT_MAX_MS)).unref()
@@ -130,7 +130,7 @@ function post(name: string): unknown {
   return hasListener
 }
 
-/** Tries both answers of post(), because it relies on private behaviour. */
+/** Tests whether post() detects both the presence and the absence of a listener, because it relies on a private API. */
 function countsListeners(): boolean {
   const name = nodeCrypto().randomUUID()
   const listener = openChannel(name, () => {})

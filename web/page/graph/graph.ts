@@ -67,7 +67,7 @@ export class Graph {
     this.#drawSoon()
   }
 
-  /** The events to animate. It compares ids, because a new filter also brings old events. Only a simulated run can go back in time. */
+  /** The new events to animate. Compares ids, because a filter change also brings old events. Only a simulated run can be rewound. */
   #takeNewEvents({ events, run, timeline }: ViewModel): ViewEvent[] {
     const lastId = this.#lastId ?? Number.POSITIVE_INFINITY
     this.#lastId = run ? events[0]?.id : Math.max(this.#lastId ?? 0, events[0]?.id ?? 0)
@@ -201,7 +201,7 @@ export class Graph {
     }
   }
 
-  /** A ring spreads from the node, and a message travels to its receivers. @param part of the time, from 0 to 1. */
+  /** Draws a ring that spreads from the node and, for a message, dots that travel to its receivers. @param part the progress, 0 to 1. */
   #drawPulse(painter: Painter, { node = '', peer, group, kind }: ViewEvent, part: number): void {
     const { spots, radius } = this.#layout
     const from = spots.get(node)

@@ -13,7 +13,7 @@ import {
 import { membersOf, type ViewModel, type ViewNode } from '../../shared/view-model.ts'
 import { groupsOf } from '../text-formatting.ts'
 
-/** More groups than these would hide the nodes. The others are among the filters. */
+/** Draw at most this many groups, so that nodes stay visible. The rest can be chosen in the filter. */
 const GROUPS_MAX = 12
 const RING_MAX = 40
 /** The fraction of the distance to its destination that a node moves in one frame. */
@@ -23,7 +23,7 @@ const GOLDEN_ANGLE = Math.PI * (3 - Math.sqrt(5))
 /** A node or a group in the picture. */
 export interface Spot extends SimulationNodeDatum {
   name: string
-  /** Undefined for a group. */
+  /** The node that this spot shows. Undefined if the spot is a group. */
   node: ViewNode | undefined
   x: number
   y: number

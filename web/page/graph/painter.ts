@@ -7,7 +7,7 @@ export interface Point {
   readonly top: number
 }
 
-/** Colours are names of variables in the style sheet. */
+/** How a shape is drawn. `colour` is the name of a CSS variable. */
 export interface Stroke {
   readonly colour: string
   readonly alpha?: number
@@ -69,7 +69,7 @@ export class Painter {
     }
   }
 
-  /** Filled, unless the stroke has a width. */
+  /** Draws a circle: as an outline if `stroke` has a width, and otherwise filled. */
   circle({ left, top }: Point, radius: number, stroke: Stroke): void {
     const context = this.#use(stroke)
     context.arc(left, top, radius, 0, 2 * Math.PI)

@@ -1,4 +1,4 @@
-// The rows that a tab shows: all that pass its filter, from some time on.
+// The log rows that a tab shows: a contiguous range of the rows that match its filter.
 
 import {
   byPlace,
@@ -12,12 +12,12 @@ import {
 /** Limited because longer lists scroll slowly on phones. */
 const ROWS_MAX = 2_000
 
-/** The list for one filter. Its replies have to be taken in the order of its queries. */
+/** The log rows for one filter. Replies must be applied in the order of their queries. */
 export class LogList {
   readonly filter: LogFilter
   /** The oldest comes first. */
   rows: readonly LogRow[] = []
-  /** Whether the server had rows before these. */
+  /** Whether the server has matching rows older than the first of `rows`. */
   hasEarlier = false
   /** The latest reply. */
   page: LogPage | undefined
@@ -25,7 +25,7 @@ export class LogList {
   isHeld = false
   /** Whether the server has rows that a held list has not taken. */
   hasLater = false
-  /** Whether the list has to begin again with the latest rows. */
+  /** Whether the list must be reloaded with the latest rows, instead of being extended. */
   #isStale = true
 
   constructor(filter: LogFilter) {
@@ -74,7 +74,7 @@ export class LogList {
   }
 
   #extend(page: LogPage): void {
-    // Drops rows from before the start of a truncated part, because the list would have holes there.
+    // If the list or the reply omits earlier rows, drop everything before its first row, because the merged list would have holes there.
     const starts = [this, page].flatMap(({ hasEarlier, rows }) => (hasEarlier && rows[0]) || [])
     const all = [...this.rows, ...page.rows].sort(byPlace)
     const whole = all.filter((row) => starts.every((start) => byPlace(start, row) <= 0))

@@ -84,7 +84,7 @@ export class LogReader {
       const askedAt = performance.now()
       const page = await this.#viewer.request<LogPage>({ readLog })
       const offsetMs = Date.now() - page.now
-      // Replies differ in their delay, which must not make the times flicker.
+      // Ignore small changes of the offset, so that varying latency does not make the displayed times flicker.
       const noiseMs = 2_000 + performance.now() - askedAt
       if (Math.abs(offsetMs - this.clockOffsetMs) > noiseMs) this.clockOffsetMs = offsetMs
       this.failure = undefined

@@ -9,11 +9,11 @@ export type ChosenNode = Pick<ServiceNode, 'uuid' | 'name'>
 /** The chosen node stays selected after it leaves. Otherwise a call could reach a different device than the user saw. */
 export class CallForm {
   service: string | undefined
-  /** Null: the least busy one. */
+  /** The node to call. Null: the least busy node. Undefined: not chosen yet. */
   node: ChosenNode | null | undefined
   method: string | undefined
   args: readonly string[] = ['']
-  /** Whether another node had the same name when the chosen one was last present. That node must not be mistaken for its restart. */
+  /** Whether another node shared the chosen node's name when it was last present. If so, a namesake is not taken as its restart. */
   #hadTwin = false
 
   /** @param node default: the first one. */
@@ -37,7 +37,7 @@ export class CallForm {
 
   /**
    * Fills in what is not chosen yet, and follows a node that has restarted.
-   * @returns the nodes of the service by name, and those of them that a call can reach.
+   * @returns `nodes`: the service's nodes, sorted by name. `targets`: the nodes that the call may go to.
    */
   settle(services: readonly ServiceRow[]): Record<'nodes' | 'targets', readonly ServiceNode[]> {
     this.service ??= services.map(({ name }) => name).sort(inOrder)[0]

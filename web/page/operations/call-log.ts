@@ -14,13 +14,13 @@ const DOUBLE_TAP_MS = 700
 export interface LoggedCall {
   readonly id: number
   readonly request: CallRequest
-  /** Undefined: any node. */
+  /** The name of the called node. Undefined if any node may take the call. */
   readonly nodeName: string | undefined
-  /** The time of day. */
+  /** The wall-clock time at which the call was made. */
   readonly at: number
-  /** `lost`: the server has forgotten the tab. `ended`: of a stream. */
+  /** `lost`: the server has forgotten the tab. `ended`: the call returned a stream, which has finished. */
   state: 'waiting' | 'streaming' | 'done' | 'ended' | 'failed' | 'cancelled' | 'lost'
-  /** The latest first. */
+  /** The call's result or streamed values, newest first. */
   values: readonly ShownValue[]
   valueCount: number
   error?: string
@@ -31,12 +31,12 @@ export function isOpen({ state }: LoggedCall): boolean {
 }
 
 export class CallLog {
-  /** The latest first. */
+  /** The logged calls, newest first. */
   calls: readonly LoggedCall[] = []
   readonly #viewer: Viewer
   readonly #update: () => void
   #count = 0
-  /** The last request as JSON, when it was sent, and why the server did not call. */
+  /** The last request as JSON, when it was sent, and any warnings about its arguments that made the server hold it back. */
   #last = { json: '', at: 0, doubts: [] as readonly string[] }
 
   constructor(viewer: Viewer, update: () => void) {

@@ -15,7 +15,7 @@ export function Call(props: {
   const { request, nodeName, at, state, values, valueCount, error } = call
   const card = useRef<HTMLLIElement>(null)
   const isWaiting = state === 'waiting'
-  // On a phone, the form fills the screen, and the answer to the latest call would arrive below it.
+  // Scrolls the answer to the latest call into view, because on a phone it would appear off screen below the form.
   const hasWaited = useRef(isWaiting)
   useLayoutEffect(() => {
     if (isWaiting || !hasWaited.current || card.current?.previousSibling) return

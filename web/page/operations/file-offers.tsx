@@ -56,7 +56,7 @@ export function Offers({
   )
 }
 
-/** The failures of each version that no node offers any more. */
+/** The failed updates whose version no node offers any more, grouped by version. */
 export function withdrawnOf(
   { failedUpdates = [] }: ViewModel,
   offers: readonly OfferRow[],
@@ -130,7 +130,7 @@ function keyOf({ id, group, name, from }: OfferRow): OfferKey {
   return { id, group, name, from }
 }
 
-/** The latest reply to a command. It is sent again when it or `round` changes. */
+/** Sends a command, and returns its latest reply. The command is sent again whenever `command` or `round` changes. */
 function useReply<Reply>(
   viewer: Viewer,
   command: TabLine,

@@ -171,7 +171,7 @@ function failureOf(error: Error): Outcome {
   return { kind: 'failed', text: `${result}: ${error.message}` }
 }
 
-/** The page cannot know the validators of programs, so it points out what is often a mistake. */
+/** Warnings about likely mistakes in a typed value. They are heuristics, because the page does not know the programs' validators. */
 function doubtsOf({ value, expiresMs, doubt }: TypedValue, previous?: MapEntry): string[] {
   const doubts = doubt === undefined ? [] : [doubt]
   if (previous === undefined) return doubts
@@ -186,7 +186,7 @@ function doubtsOf({ value, expiresMs, doubt }: TypedValue, previous?: MapEntry):
   return doubts
 }
 
-/** As JSON, so that the text "17" stays a text when it is saved again. */
+/** Formats a value for the form as JSON, so that the string "17" stays a string when it is saved again. */
 export function textOf(value: unknown): string {
   return JSON.stringify(value instanceof Uint8Array ? { base64: toBase64(value) } : value) ?? ''
 }

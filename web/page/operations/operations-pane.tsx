@@ -108,7 +108,7 @@ export function OperationsPane(props: PaneProps): VNode {
   )
 }
 
-/** How many rows have trouble, or else how many there are. */
+/** Shows the number of rows with problems, or the total number of rows if none has a problem. */
 function Count({ troubles }: { readonly troubles: readonly Trouble[] }): VNode {
   const count = troubles.filter(Boolean).length
   if (count === 0) return <small>{troubles.length}</small>

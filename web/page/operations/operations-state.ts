@@ -29,7 +29,7 @@ export function useOperator(viewer: Viewer): Operator {
   return operator
 }
 
-/** The rows of a part of the overview, or none if the server cannot know them. */
+/** The rows of one list of the overview. Empty if the list is missing, or the server sent an error text instead. */
 export function rowsOf<Row>(list: readonly Row[] | string | undefined): readonly Row[] {
   return typeof list === 'object' ? list : []
 }
@@ -53,7 +53,7 @@ export class Operator {
     this.log = new CallLog(viewer, () => this.update())
   }
 
-  /** Keeps the overview fresh while the view is visible. @returns a function that ends this. */
+  /** Polls the overview while the view is visible. @returns a function that stops the polling. */
   show(draw: () => void): () => void {
     this.#draw = draw
     if (!this.#isFollowing) void this.#follow()

@@ -10,7 +10,7 @@ import { Name, Names, Rows } from './list-components.tsx'
 import { type Operator, operatorOf } from './operations-state.ts'
 
 const ARGUMENTS_MAX = 16
-/** Without these, phones capitalize `true`, and curl quotes. */
+/** Input attributes that stop phones from capitalizing `true` and from turning quotes into curly ones. */
 const LITERAL = { autocapitalize: 'off', autocomplete: 'off', spellcheck: false } as const
 
 type ServicesProps = PaneProps & { readonly rows: readonly ServiceRow[] }

@@ -23,11 +23,11 @@ export interface Card {
   readonly troubles: readonly Trouble[]
   readonly readings: readonly ValueRow[]
   readonly duties: Duty[]
-  /** A service has no method here if its node does not list them. */
+  /** One entry per method. If the node does not list a service's methods, that service has a single entry without `method`. */
   readonly methods: { readonly service: string; readonly method?: string }[]
 }
 
-/** The rows of each node, by their keys. */
+/** Groups value rows by node, and sorts each group by key. */
 export function readingsByNode(rows: Iterable<ValueRow>): Map<string, ValueRow[]> {
   const byNode = groupBy(rows, ({ node }) => node)
   for (const own of byNode.values()) own.sort((one, other) => inOrder(one.key, other.key))

@@ -7,7 +7,7 @@ import { Icon, type PaneProps, Unbroken } from '../shared-components.tsx'
 import { age, counted, dayTime, label, plain } from '../text-formatting.ts'
 import type { Trouble } from './problems.ts'
 
-/** More lines would push the cards out of sight. */
+/** How many problems are listed at first. More would push the node cards off screen. */
 const SHORT_LIST = 6
 const MORE_LINES = 100
 
@@ -44,7 +44,7 @@ export function TroubleList(props: PaneProps & { readonly troubles: readonly Tro
   )
 }
 
-/** The page says that all is well only if it knows. */
+/** The heading above the list of problems, and its severity. It reports that all is well only when that is certain. */
 function verdictOf({
   viewer,
   viewModel,

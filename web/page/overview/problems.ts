@@ -27,7 +27,7 @@ export interface Trouble {
   readonly isQuote?: boolean
   /** Whether this is a one-off loss at `beganAt`, not an ongoing problem. */
   readonly isPast?: boolean
-  /** The id with which a user can take it off the page. */
+  /** The id to send with the command `dismiss`, if the user can dismiss this problem. */
   readonly dismissal?: string | undefined
   /** The part of the Operate view that says more. */
   readonly topic?: Topic
@@ -46,7 +46,7 @@ export function troublesOf(viewModel: ViewModel, overview: Overview | undefined)
 function absenceOf(node: ViewNode): Trouble | [] {
   const { name: who, kind, condition, death } = node
   if (death !== undefined) {
-    // As in `lyre status`, a program that was stopped is no fault.
+    // As in `lyre status`, a program that stopped cleanly is only a note, not a fault.
     const text = death.hasLeft ? 'has stopped' : 'is gone, and did not say goodbye'
     return {
       kind: death.hasLeft ? 'note' : 'bad',
@@ -71,7 +71,7 @@ function unreachableOf({ nodes, answers }: ViewModel): Trouble[] {
     .map(({ name }) => ({ kind: 'warn', who: name, text }))
 }
 
-/** A machine that is off is one fault, however many programs it had. A device with the name of its node needs no second line. */
+/** Whether a dead node is listed under its missing device, so that a machine that is off is one problem. Not if both have the same name. */
 function isGoneWithDevice(
   { missingDevices = [] }: ViewModel,
   { name, death, device }: ViewNode,

@@ -6,11 +6,11 @@ import type { LinePart, LineQuery } from '../../shared/values.ts'
 const STEPS = 50
 const STEP_MS = 6_000
 const REFRESH_MS = 2_000
-/** The most lines that the server sends in one reply. Further values get no sparkline. */
+/** The most sparklines requested, which is as many as fit into one reply. Further values get no sparkline. */
 const LINES_MAX = 256
 
 export class Trends {
-  /** The rows that cards show. */
+  /** The ids of the value rows that the cards show, and that therefore need a sparkline. */
   wanted: readonly number[] = []
   #lines = new Map<number, LinePart[3]>()
   #askedAt = Number.NEGATIVE_INFINITY

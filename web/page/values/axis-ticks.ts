@@ -1,13 +1,13 @@
 // Round numbers for the axis of a plot, whatever the size of the values.
 
-/** A smaller spread, as a part of the values, is noise of floating point. */
+/** If the range of the values is below this fraction of their magnitude, it is floating-point noise, and the plot is flat. */
 const SPREAD_MIN = 1e-11
 const SPACES = 4
 
 /** The ticks are evenly spaced, and enclose all values. */
 export interface Ticks {
   readonly labels: readonly string[]
-  /** The height of a number: 0 at the first tick, 1 at the second. */
+  /** Maps a value to its position on the axis, in ticks: 0 at the first tick, 1 at the second. */
   heightOf(number: number): number
 }
 

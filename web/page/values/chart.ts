@@ -5,7 +5,7 @@ import { ticksFor } from './axis-ticks.ts'
 
 const DAY_MS = 86_400_000
 const FONT = '11px Inter, system-ui, sans-serif'
-/** More lines than these are thin, and get no marks at the cursor. */
+/** With more lines than this, a plot draws thin lines and no markers at the cursor. */
 const FEW = 12
 /** A shorter drag is a click. */
 const DRAG_PIXELS_MIN = 8
@@ -26,9 +26,9 @@ export interface ChartData {
 
 /** What a user does with a chart. */
 export interface ChartHandlers {
-  /** Gets the index of the time under the pointer. */
+  /** Called with the index of the timestamp under the pointer. */
   point(index: number | undefined): void
-  /** Gets the times of day between which the mouse was dragged. */
+  /** Called with the wall-clock range that the user has selected by dragging. */
   select(fromAt: number, toAt: number): void
 }
 
@@ -52,7 +52,7 @@ export class Chart {
     element.onpointerleave = () => this.#plot?.setCursor({ left: -10, top: -10 })
   }
 
-  /** uPlot gets heights instead of numbers, because its own axes fail for very large, very small and nearly equal ones. */
+  /** Passes uPlot axis positions instead of raw values, because its own axes fail for very large, very small and nearly equal values. */
   draw({ times, lines, states }: ChartData): void {
     let [least, most] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]
     for (const { numbers } of lines) {
@@ -118,7 +118,7 @@ export class Chart {
         {
           ...axis,
           size: 22,
-          // Labels with seconds need more width. They begin at steps of half a minute.
+          // Leave more room between ticks once they are 30 seconds apart or less, because their labels then include seconds.
           space: (_, _axis, from, to, width) => ((width * 30_000) / (to - from) < 42 ? 42 : 64),
           values: (_, times, _axis, _space, stepMs) => times.map((at) => timeLabel(at, stepMs)),
         },

@@ -14,7 +14,7 @@ export interface CsvLine {
 /** A spreadsheet may also begin a cell after a semicolon or a tab, whatever the quotes say. */
 const FORMULA = /(^|[,;\t\r\n])(?=[\s"\p{C}]*[-+=@＝＋－＠])/gu
 
-/** Keeps key and field apart, because `m` with the field `a` and the key `m.a` look alike. */
+/** Splits a row's key into key and field, because the field `a` of `m` and the key `m.a` would otherwise look the same. */
 export function csvLineOf(
   { key, keyLength }: ValueRow,
   node: string,

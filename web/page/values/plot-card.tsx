@@ -12,7 +12,7 @@ import type { Plot } from './plots.ts'
 
 /** How many colours the style sheet has for lines. */
 const COLOURS = 8
-/** A longer legend gets a button for all lines. */
+/** A legend with more entries than this gets a button that toggles all lines. */
 const SHORT_LEGEND = 3
 const STATES = [
   ['false', 'true'],
@@ -200,7 +200,7 @@ function Legend({ viewer, plot, texts }: LegendProps): VNode {
   )
 }
 
-/** Arrow keys move in the legend, so that Tab leaves it at once. */
+/** Moves the focus between entries with the arrow keys, so that the whole legend needs only one tab stop. */
 function moveFocus({ key, target }: KeyboardEvent): void {
   const { previousElementSibling, nextElementSibling } = target as Element
   const next = { ArrowLeft: previousElementSibling, ArrowRight: nextElementSibling }[key]

@@ -1,4 +1,4 @@
-// The keys that a user has chosen to plot, and the copy that the tab has of their history.
+// The keys that a user has chosen to plot, and the tab's copy of their history.
 
 import {
   LINES_MAX,
@@ -10,7 +10,7 @@ import {
 import { inOrder } from '../text-formatting.ts'
 import type { Table } from './table.ts'
 
-/** The times that a plot can show, by their names. */
+/** The time spans that a plot can show, in milliseconds, by label. */
 export const SPANS: ReadonlyMap<string, number> = new Map([
   ['1 minute', 60_000],
   ['5 minutes', 300_000],
@@ -22,7 +22,7 @@ export const SPANS: ReadonlyMap<string, number> = new Map([
 /** Opening one more plot closes the oldest. */
 const PLOTS_MAX = 4
 const REFRESH_MS = 1_000
-/** More lines than these are drawn with fewer steps. */
+/** A plot with more lines than this is drawn at a lower resolution: COARSE_STEPS instead of FINE_STEPS. */
 const FINE_LINES_MAX = 24
 const FINE_STEPS = 300
 const COARSE_STEPS = 60
@@ -38,7 +38,7 @@ export class Plot {
   rows: readonly ValueRow[] = []
   /** How many rows have no line, because they are too many. */
   restCount = 0
-  /** Whether the line of a node is shown, unless its name is among the exceptions. */
+  /** Whether lines are visible by default. The nodes named in `exceptions` are the opposite. */
   showsAll = true
   readonly exceptions = new Set<string>()
 
@@ -56,18 +56,18 @@ export class Plot {
 }
 
 export class Plots {
-  /** The latest first. */
+  /** All open plots, newest first. */
   all: Plot[] = []
   spanMs = 300_000
-  /** The time that all plots show. Without it, they show the last `spanMs`, and move on. */
+  /** The fixed period that all plots show while zoomed. If undefined, they show the last `spanMs` and scroll with time. */
   zoom: Period | undefined
   /** Grows whenever there is something new to draw. */
   version = 0
   readonly #table: Table
   #lines = new Map<number, LinePart>()
-  /** The revision that the line of each row will have when the last query is answered. */
+  /** For each row, the revision that its plot line will have once the last query is answered. */
   readonly #asked = new WeakMap<ValueRow, number | undefined>()
-  /** The revision that each line has. A long reply leaves out lines. */
+  /** For each row, the revision of the plot line that has arrived. It can lag behind `#asked`, because a long reply omits lines. */
   readonly #revisions = new WeakMap<ValueRow, number | undefined>()
   #askedAt = 0
 
@@ -102,7 +102,7 @@ export class Plots {
     return this.zoom ?? { fromAt: now - this.spanMs, toAt: now }
   }
 
-  /** Shows a fixed time, which ends now at the latest. Undefined follows the present again. */
+  /** Zooms to a fixed period, shifted if needed so that it does not end in the future. Undefined returns to the live view. */
   zoomTo(period: Period | undefined, now: number): void {
     this.version++
     this.zoom = undefined
@@ -119,7 +119,7 @@ export class Plots {
     this.zoomTo({ fromAt: fromAt + from * spanMs, toAt: toAt + to * spanMs }, now)
   }
 
-  /** Asks for what is new, and for the whole of new lines. */
+  /** The next queries for plot data: only the new points of known lines, and the whole period of new lines. */
   query(now: number): LineQuery[] | undefined {
     const isDue = Math.abs(now - this.#askedAt) >= REFRESH_MS
     if (isDue) this.#askedAt = now

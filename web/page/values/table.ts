@@ -1,4 +1,4 @@
-// The copy that a tab has of the table of values, in the order that the user has chosen.
+// A tab's copy of the table of values, sorted as the user has chosen.
 
 import { taggedName } from '../../../protocol/status/status.ts'
 import {
@@ -18,7 +18,7 @@ export type Column = keyof typeof COLUMNS
 /** Rows that change their places more often than this cannot be read or tapped. */
 const REORDER_MS = 1_000
 
-/** JSON leaves out the fields that a row has lost. */
+/** Clears a row's optional fields before an update is merged, because JSON omits fields that have become undefined. */
 const OPTIONAL_FIELDS = { number: undefined, line: undefined, unit: undefined, decimals: undefined }
 
 export class Table {
@@ -26,12 +26,12 @@ export class Table {
   isFull = false
   column: Column = 'node'
   isDescending = false
-  /** Each of its words has to be in the name, the key or the value. */
+  /** The search text. A row matches if each word occurs in its node name, key or value. */
   filter = ''
   /** A row stays the same object while its value changes. */
   readonly rows = new Map<number, ValueRow>()
   nodes: ReadonlyMap<string, ViewNode> = new Map()
-  /** Grows whenever rows come or go. */
+  /** A counter that increases whenever a row is added or removed. */
   shape = 0
   /** The ids of the nodes that have rows and share their name with another such node. */
   #twins: ReadonlySet<string> = new Set()
@@ -79,7 +79,7 @@ export class Table {
     this.column = column
   }
 
-  /** The rows that pass the filter. @param isHeld rows keep their places, although their values change. */
+  /** The sorted rows that match the filter. @param isHeld if true, changes of values do not reorder the rows. */
   list(now: number, isHeld: boolean): readonly ValueRow[] {
     const wanted = [this.shape, this.column, this.isDescending, this.filter].join()
     const isDue = !isHeld && Math.abs(now - this.#listedAt) >= REORDER_MS
@@ -122,7 +122,7 @@ export class Table {
     }
     if (one.number !== undefined && other.number !== undefined) return one.number - other.number
     if (one.number === other.number) return compareTexts(one.text, other.text)
-    // Texts follow numbers in both directions, so that the largest number can be first.
+    // Strings sort after numbers in both directions, so that descending order starts with the largest number.
     return (one.number === undefined) === this.isDescending ? -1 : 1
   }
 }

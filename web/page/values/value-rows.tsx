@@ -43,7 +43,7 @@ export function ValueRows(props: RowsProps): VNode {
   const first = Math.max(0, Math.min(top, rows.length - count) - SPARE)
   const inSight = rows.slice(first, first + count + 2 * SPARE)
   const tabStop = inSight.find(({ id }) => id === current?.id) ?? rows[top] ?? inSight[0]
-  // Arrow keys move in the table, so that Tab leaves it at once.
+  // Moves the focus between rows with the arrow keys, so that Tab does not have to step through every row.
   const moveFocus = (event: KeyboardEvent): void => {
     const moves = { ArrowUp: -1, ArrowDown: 1, PageUp: -count, PageDown: count }
     const by = { ...moves, Home: -rows.length, End: rows.length }[event.key]

@@ -32,7 +32,7 @@ export function checkOrigin({ headers }: IncomingMessage, addresses: Addresses):
 function isOwnOrigin(origin: string, host: string, { roots, aliasNames }: Addresses): boolean {
   const authority = /^https?:\/\/(.+)/.exec(origin)?.[1] ?? 'null:'
   if (authority === host || roots.some((root) => root.origin === origin)) return true
-  // A proxy may replace the host or drop its port. If both are there, another port is another site.
+  // Match aliases without the port, because a proxy may replace `Host` or drop its port. If `Host` has the alias with another port, refuse.
   const name = nameOf(authority)
   return aliasNames.includes(name) && !host.startsWith(`${name}:`)
 }

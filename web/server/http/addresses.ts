@@ -1,4 +1,4 @@
-// The names and URLs under which browsers reach a server, and the one that its links have.
+// The names and URLs under which browsers reach a server, and the choice of the URL for its links.
 
 import { isIPv6 } from 'node:net'
 import { hostname } from 'node:os'
@@ -17,7 +17,7 @@ export function isLoopback(host: string): boolean {
   return /^(127(\.\d+){3}|\[::1\]|localhost)$/.test(inUrl(host))
 }
 
-/** The root of a server that an alias names, with its last slash. Undefined if the alias is no such URL. */
+/** Parses an alias as the root URL of a server, with a trailing slash. Undefined if the alias is not a plain HTTP(S) URL. */
 export function rootOf(alias: string): URL | undefined {
   if (!/^https?:\/\/[^?#@\s]+$/i.test(alias) || !URL.canParse(alias)) return undefined
   return new URL(alias.replace(/\/*$/, '/'))
@@ -72,7 +72,7 @@ export class Addresses {
     ]
   }
 
-  /** The root for links, with its last slash. @param address and `port` are those at which the server listens. */
+  /** The root URL for links, with a trailing slash. The server listens at `address` and `port`. */
   linkRoot(address: string, port: number): string {
     if (this.roots[0] !== undefined) return this.roots[0].href
     const own = reachable(address, this.#options.lyre)
@@ -81,7 +81,7 @@ export class Addresses {
       : `http://${own}:${port}/`
   }
 
-  /** The address of the server comes before other names of the certificate, because it needs no DNS. */
+  /** Picks a host for links that the certificate covers. The server's address wins over the certificate's other names, which need DNS. */
   #certifiedName(address: string): string | undefined {
     const { host, certificate } = this.#options
     const local = isLoopback(host) ? ['localhost'] : []
@@ -92,7 +92,7 @@ export class Addresses {
   }
 }
 
-/** The address for a link. A server that listens everywhere names the address of its node, which may change. */
+/** The address to put in a link. A server bound to all interfaces uses its node's current address, which may change. */
 function reachable(address: string, lyre: Lyre | undefined): string {
   if (address !== '0.0.0.0' && address !== '::') return inUrl(address)
   const own = /^tcp:\/\/(?!127\.)([\d.]+):/.exec(lyre?.endpoint ?? '')?.[1]

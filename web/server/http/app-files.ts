@@ -13,7 +13,7 @@ import { headersOf, isHtml, isSource } from './page-files-and-headers.ts'
 
 /** Where the pages of the user are. */
 export const APP_PATH = '/app/'
-/** A larger script or JSON file comes from a tool that writes UTF-8, and is not held in memory. */
+/** Larger scripts and JSON files are streamed without conversion to UTF-8, because they come from tools that write UTF-8 anyway. */
 const SOURCE_BYTES_MAX = 4_194_304
 
 /** Finds the page or the folder of the user. @returns its absolute path. @throws UsageError if there is no page. */
@@ -45,7 +45,7 @@ export async function serveAppFile(
     throw new Refusal(404, 'there is no such page')
   })
   if (found === 'folder') {
-    // A relative location is also right below the path of a proxy.
+    // Redirect to a relative location, so that it also works behind a proxy that adds a path prefix.
     const query = /\?.*/.exec(request.url ?? '')?.[0] ?? ''
     response.writeHead(307, { location: `.${path.slice(path.lastIndexOf('/'))}/${query}` }).end()
     return
@@ -85,7 +85,7 @@ async function fileOf(given: string, name: string): Promise<string> {
   throw new Error('the file is hidden, or outside the folder')
 }
 
-/** Browsers may keep such a file, but have to ask each time whether it has changed. */
+/** Sends a file with an ETag. Browsers may cache it, but must revalidate it on each use. */
 async function streamFile(
   { name, handle, stats: { size, mtimeMs, ctimeMs } }: OpenFile,
   request: IncomingMessage,

@@ -107,7 +107,7 @@ async function readText(option: string, path: string): Promise<string> {
   try {
     return await readFile(path, 'utf8')
   } catch (error) {
-    // The message names no path, because a key in another encoding may stand in its place.
+    // Omit the path from the message, because the user may have passed an encoded private key instead of a path.
     const { code } = error as NodeJS.ErrnoException
     const advice = code === 'EACCES' ? 'let this user read it' : 'check its path'
     throw new UsageError(`the file of ${option} cannot be read (${code}): ${advice}`)

@@ -23,7 +23,7 @@ function encodingOf(bytes: Buffer): string {
   return declaredIn(head) ?? (isDamagedUtf8(bytes) ? 'utf-8' : 'windows-1252')
 }
 
-/** Templates declare UTF-8, whatever the editor then saves. So only another declaration counts. */
+/** The encoding that a file declares. A declaration of UTF is ignored, because templates contain it however the editor saves the file. */
 function declaredIn(head: string): string | undefined {
   try {
     const { encoding } = new TextDecoder(DECLARATION.exec(head)?.[1])

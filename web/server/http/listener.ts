@@ -21,7 +21,7 @@ export interface Listener {
   close(): void
 }
 
-/** @param port undefined: the usual port, or any. @throws NetworkError if the address is not available. */
+/** @param port if undefined: the default port, or any free port if that is taken. @throws NetworkError if the address is not available. */
 export async function listen(
   host: string,
   port: number | undefined,
@@ -53,7 +53,7 @@ export async function listen(
   }
 }
 
-/** It also reads plain HTTP, because people type an address without `https://`. Such requests have to be redirected. */
+/** Creates an HTTPS server that also accepts plain HTTP, so that people who type the address without `https://` can be redirected. */
 function createTlsServer(certificate: Certificate): Server {
   const server = createSecureServer(certificate.pem)
   const handshakes = server.listeners('connection')

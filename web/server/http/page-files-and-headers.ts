@@ -5,7 +5,7 @@ import { extname } from 'node:path'
 import { lookup } from 'mrmime'
 import { FILES } from '#built'
 
-/** mrmime has no types with `x-` or `vnd.`. */
+/** The MIME types that the package mrmime lacks, as it omits all with `x-` or `vnd.`. */
 const MORE_TYPES: ReadonlyMap<string, string> = new Map([
   ['.flac', 'audio/flac'],
   ['.ico', 'image/x-icon'],

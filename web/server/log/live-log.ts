@@ -10,7 +10,7 @@ import { rowOf } from './log-rows.ts'
 
 /** A watch outlasts the last query by this time, so that a brief switch to another view loses nothing. */
 const LINGER_MS = 60_000
-/** If the clock differs by more from what was expected, it was set. */
+/** If the wall clock deviates from its expected value by more than this, it is assumed to have been set. */
 const JUMP_MS = 2_000
 
 const LEVEL = field(`one of ${LEVELS.join(', ')}`, (value) => LEVELS.some((each) => each === value))

@@ -25,7 +25,7 @@ const BYTES_MAX: Readonly<Record<Level, number>> = {
 /** A reply with large records has fewer rows, so that it does not fill the send queue of its tab. */
 const PAGE_BYTES_MAX = 300_000
 
-/** A bounded history. */
+/** The recent log rows of all nodes, with a memory limit for each level. */
 export class LogHistory {
   readonly #rowBuffers = new Map<Level, RowBuffer>()
 
@@ -88,7 +88,7 @@ function testOf({ search, afterId = 0, before }: LogQuery): (row: LogRow) => boo
     )
 }
 
-/** The latest comes first. */
+/** The latest `count` rows that match `fits`, across all nodes, newest first. */
 function latestOf(
   byNode: readonly NodeRows[],
   fits: (row: LogRow) => boolean,

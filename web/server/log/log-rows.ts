@@ -1,10 +1,10 @@
-// Turns the lines of a watch into the rows of the page.
+// Converts the lines from watchLogs() into rows for the Log view.
 
 import { uncoloured } from '../../../json/strip-ansi.ts'
 import type { LogLine, LogLineRecord } from '../../../src/index.ts'
 import { LEVELS, type LogPlace, type LogRow } from '../../shared/log.ts'
 
-/** Undefined if the peer is unknown. */
+/** Looks up a peer's name. Undefined if the peer is unknown. */
 type NameOf = (uuid: string) => string | undefined
 
 /** The row of a line. */

@@ -15,13 +15,13 @@ export interface NodeRows {
   /** Sorted by time. */
   readonly rows: LogRow[]
   bytes: number
-  /** The time of the latest row that it has dropped. */
+  /** The time of this node's newest dropped row. */
   cutAt: number
 }
 
-/** When it is full, the node that uses the most bytes loses its oldest rows. */
+/** The log rows of one level, by node. When the buffer is full, the node that uses the most bytes loses its oldest rows. */
 export class RowBuffer {
-  /** The time of the latest row of the nodes that it has forgotten. */
+  /** The time of the newest row that was lost by evicting a whole node from the buffer. */
   cutAt: number = Number.NEGATIVE_INFINITY
   readonly #bytesMax: number
   readonly #byNode = new Map<string, NodeRows>()

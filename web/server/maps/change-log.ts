@@ -1,4 +1,4 @@
-// The order in which the keys of one map have changed. All tabs read from it, each at its own pace, so a tab costs no memory.
+// A log of the changed keys of one map. All tabs read the same log with their own cursors, so the server needs no memory per tab.
 
 import { randomUUID } from 'node:crypto'
 import { bytesOfData } from '../../../json/data.ts'
@@ -12,10 +12,10 @@ const REPLY_BYTES = 262_144
 /** The timeout of a long poll. The reply then has only the status. */
 const WAIT_MS = 3_000
 
-/** The last change of a key, without its value, which the map has. */
+/** The last change of a key. Its value is not stored here, but read from the map. */
 interface Change extends Pick<MapEntry, 'writer' | 'writtenAt'> {
   readonly count: number
-  /** On `clock.uptime()`. */
+  /** When the entry expires, on `clock.uptime()`. */
   readonly expiresAt: number | undefined
 }
 
@@ -23,7 +23,7 @@ export class ChangeLog {
   readonly map: SharedMap
   readonly #clock: Lyre['clock']
   readonly #opening = randomUUID()
-  /** The latest is last. */
+  /** The last change of each key, from the oldest to the newest. */
   readonly #changes = new Map<string, Change>()
   readonly #waiters = new Set<() => void>()
   #count = 0
@@ -95,7 +95,7 @@ export class ChangeLog {
   }
 }
 
-/** As many of the entries with a value as fit into one reply. */
+/** Converts the first entries to JSON, as many as fit into one reply. Entries without a value are skipped. */
 export function firstToJson(entries: readonly MapEntry[]): ChangedEntry[] {
   const first: ChangedEntry[] = []
   let bytes = 0

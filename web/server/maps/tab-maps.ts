@@ -1,4 +1,4 @@
-// The maps that the page and tabs use. One node without a disk has each of them once, for all tabs, and has only the rights of a tab.
+// The maps that the page and tabs use. One diskless node opens each map once for all tabs. That node has only the rights of a tab.
 
 import {
   BOOLEAN,
@@ -33,7 +33,7 @@ const TOTAL_MAX = { keys: 100_000, bytes: 16_777_216 }
 interface Use {
   readonly opened: Promise<ChangeLog>
   log?: ChangeLog
-  /** The commands that are under way. */
+  /** How many commands for this map are in progress. */
   count: number
   cancelIdle?: () => void
 }
@@ -116,7 +116,7 @@ export class TabMaps {
   #createNode(): Lyre {
     const headers = { [BROWSER_HEADER]: this.#parent.uuid, [VISITOR_HEADER]: 'yes' }
     const node = this.#parent.createSibling({ name: 'page', headers, via: 'tab' })
-    // It also stops with its parent, which may start again.
+    // Close all maps when this node stops, as it does with its parent, so that a new node is created if the parent restarts.
     return node.on('stop', () => this.#node === node && void this.close())
   }
 

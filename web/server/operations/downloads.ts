@@ -13,18 +13,18 @@ import { archiveOf, bytesOfArchive, fitsArchive } from './zip-archive.ts'
 /** A ticket stays valid this long after its last use, because browsers hand the link to download managers, and continue after a break. */
 const TICKET_MS = 900_000
 const TICKETS_MAX = 10_000
-/** Tickets keep their offers and lists of files in memory. */
+/** The most distinct offers and file lists that tickets may refer to, because a ticket keeps its source in memory. */
 const SOURCES_MAX = 64
 const TOO_MANY = 'too many downloads have begun within 15 minutes: try again later'
 /** Each download holds about 12 MiB. */
 const RUNNING_MAX = 6
-/** A download fails if the holders or the browser let it wait this long for one piece. */
+/** A download fails if one piece takes this long to arrive from the offering nodes, or to be accepted by the browser. */
 const STALL_MS = 120_000
 const BUSY = `${RUNNING_MAX} downloads are running: try again when one has ended`
 
 /** What a ticket is for. */
 interface Download {
-  /** The large object that it keeps in memory. */
+  /** The offer or file list that this download keeps in memory. It counts towards SOURCES_MAX. */
   readonly source: object
   readonly name: string
   readonly bytes: number

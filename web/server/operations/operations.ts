@@ -44,7 +44,7 @@ const QUERIES: Readonly<Record<string, Shape>> = {
   mapStranded: STRANDED_QUERY,
 }
 
-/** For checkCommand(). web/shared/operations.ts has their replies. */
+/** The schema of each command, for checkCommand(). Their replies are described in web/shared/operations.ts. */
 export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
   ...QUERIES,
   invoke: {
@@ -63,7 +63,7 @@ export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
   ...MAP_CHANGES,
 }
 
-/** What the tabs of a server operate. */
+/** The server's objects and settings that the commands of the Operate view need. */
 export interface OperationsOptions {
   readonly lyre: Lyre
   readonly canAct: boolean
@@ -77,7 +77,7 @@ export interface OperationsOptions {
 
 /** What one tab does in the Operate view. */
 export interface TabOperations {
-  /** Runs one of OPERATION_COMMANDS. @throws UsageError if it is an action, and the page only shows. */
+  /** Runs one of OPERATION_COMMANDS. @throws UsageError if it is an action, and the page is read-only. */
   run(command: Command): unknown
   /** Cancels its calls. */
   close(): void

@@ -33,7 +33,7 @@ const WORST_FIRST: readonly MemberState[] = [
   'done',
 ]
 
-/** Makes overviews. Its node asks peers for nothing until a tab wants the first one. */
+/** Builds and caches the overview. The server's node queries no peers until a tab first requests it. */
 export class Overviews {
   readonly #lyre: Lyre
   #search: 'due' | 'running' | 'ended' = 'due'

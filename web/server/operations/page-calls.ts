@@ -16,8 +16,8 @@ interface OpenCall {
 }
 
 /**
- * A second node that runs beside that of the server while it has calls. A node cannot call itself, and with a device key, the page must
- * have only the rights of a tab.
+ * Provides a second node for the page's calls, which runs only while it has open calls. It is needed because the server's node cannot call
+ * itself, and because with a device key the page must have only the rights of a tab.
  */
 export class OwnCaller {
   readonly #lyre: Lyre
@@ -28,13 +28,13 @@ export class OwnCaller {
     this.#lyre = lyre
   }
 
-  /** The node that makes a call. @param callee its uuid, if the user chose one. @param signal ends the loan. */
+  /** Returns the node to call from. @param callee the uuid of the node to call, if the user chose one. @param signal releases the node. */
   async borrow(callee: string | undefined, signal: AbortSignal): Promise<Lyre> {
     const isDevice = this.#lyre.device !== undefined
     if (!isDevice && callee !== this.#lyre.uuid) return this.#lyre
     if (this.#sibling === undefined) {
       const headers = { [BROWSER_HEADER]: this.#lyre.uuid, [VISITOR_HEADER]: 'yes' }
-      // A lightweight node would not meet the proxies of a bridge in this process.
+      // With a device key, use a full node, because a lightweight one would not meet the proxies of a bridge in this process.
       const lightweight = !isDevice
       const lyre = this.#lyre.createSibling({ name: 'page', headers, lightweight, via: 'tab' })
       this.#sibling = { lyre, started: lyre.start() }
@@ -62,7 +62,7 @@ export class PageCalls {
     this.#ownCaller = ownCaller
   }
 
-  /** @throws UsageError if nothing was called; the error of the call. */
+  /** Starts a call. @throws UsageError if the call could not be started; otherwise the error of the call. */
   async invoke(invocation: Invocation): Promise<CallReply> {
     const { id, service, method, node, isConfirmed } = invocation
     const { args, doubts } = readArguments(invocation.args, this.#lyre.limits.jsonBytesMax)
@@ -84,7 +84,7 @@ export class PageCalls {
     })
   }
 
-  /** @throws UsageError unless a stream waits; the error of the call. */
+  /** Pulls the next value of a stream. @throws UsageError if no stream with this id is waiting; otherwise the error of the call. */
   async next(id: number): Promise<CallReply> {
     const call = this.#open.get(id)
     const values = call?.values
@@ -92,7 +92,7 @@ export class PageCalls {
     return this.#step(call, () => pull(call, values))
   }
 
-  /** The call may have ended already. */
+  /** Cancels a call. Does nothing if it has already ended. */
   cancel(id: number): void {
     const call = this.#open.get(id)
     if (call !== undefined) end(call)

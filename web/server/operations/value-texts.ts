@@ -10,7 +10,7 @@ import type { ShownValue } from '../../shared/operations.ts'
 
 const SHOWN_LENGTH_MAX = 10_000
 const SHOWN_BYTES_MAX = 64
-/** Longer JSON gets a line for each value. */
+/** JSON longer than this is pretty-printed on several lines. */
 const LINE_LENGTH_MAX = 40
 /** Matches the advice about shell quoting in a warning, which does not apply to input from the page. */
 const ABOUT_SHELLS = /, which a shell .*|; in cmd\.exe.*/
@@ -21,7 +21,7 @@ export interface TypedArguments {
   readonly doubts: readonly string[]
 }
 
-/** Reads each as `lyre call` does: JSON, or else a text. `{"base64":...}` is bytes. @throws UsageError if one exceeds a limit. */
+/** Parses each word as `lyre call` does: as JSON, or else as text. `{"base64":...}` is bytes. @throws UsageError if one exceeds a limit. */
 export function readArguments(words: readonly string[], bytesMax: number): TypedArguments {
   const read = words.map((word) => readWord(word, bytesMax))
   return {
@@ -71,6 +71,6 @@ function jsonOf(value: unknown): string {
   if (text.length <= LINE_LENGTH_MAX) return text
   const parsed: unknown = JSON.parse(text)
   const indented = JSON.stringify(parsed, null, 2)
-  // Parsing changes the digits of a large bigint.
+  // Use the indented form only if the JSON survives a round trip, because parsing rounds a large bigint.
   return JSON.stringify(parsed) === text && indented.length <= SHOWN_LENGTH_MAX ? indented : text
 }

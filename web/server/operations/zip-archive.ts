@@ -12,7 +12,7 @@ const BYTES_MAX = 4_000_000_000
 /** Each file takes a round trip to a holder, so small ones are read ahead. */
 const AHEAD = { filesMax: 32, fileBytesMax: 131_072 }
 const [HEADER_BYTES, DESCRIPTOR_BYTES, ENTRY_BYTES, END_BYTES] = [30, 16, 46, 22]
-/** The checksum follows the content, and the name is UTF-8. */
+/** ZIP flags: the checksum follows the content (bit 3), and the file name is UTF-8 (bit 11). */
 const FLAGS = 0x0808
 const DEFLATE = 8
 const BLOCK = { headBytes: 5, bytesMax: 65_535 }
@@ -108,7 +108,7 @@ export async function* archiveOf(
   yield record([[0x06054b50, 4], [0, 4], count, count, [entries.length, 4], [offset, 4], [0, 2]])
 }
 
-/** An empty file also has a block. */
+/** The size of a file in stored Deflate blocks, including their headers. An empty file still has one block. */
 function bytesInBlocks(bytes: number): number {
   return bytes + BLOCK.headBytes * Math.max(1, Math.ceil(bytes / BLOCK.bytesMax))
 }
@@ -150,7 +150,7 @@ async function collect(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array[]>
   return all
 }
 
-/** Windows would take a backslash for the end of a folder, and a colon for that of a drive. Different names stay different. */
+/** Percent-encodes backslashes and colons, which Windows treats as folder and drive separators. Distinct names stay distinct. */
 function nameOf({ name }: FileEntry): Buffer {
   return Buffer.from(name.replace(/[\\:]|%(?=3A|5C|25)/g, encodeURIComponent))
 }

@@ -1,4 +1,4 @@
-// A host on which a node can be put to sleep, like a stopped process. Peers of any kind then notice the silence by their own timeouts.
+// A host that can suspend its node, as if the process were stopped. Peers, also Zyre ones, notice the silence by their normal timeouts.
 
 import type { Host, Stream, StreamHandlers, Timer } from '../../../src/host/host.ts'
 

@@ -51,7 +51,7 @@ const METHODS: Field = (value, key) => {
   return Object.fromEntries(entries.map(([name, options]) => [name, METHOD(options, name)]))
 }
 
-/** For checkCommand(). */
+/** The schema of each tab command, for checkCommand(). */
 export const TAB_COMMANDS: Readonly<Record<string, Shape>> = {
   scene: { needed: { scene: VIEW_QUERY } },
   readLog: { needed: { readLog: LOG_QUERY } },

@@ -26,11 +26,11 @@ import type { TabLine } from '../../shared/tab-protocol.ts'
 
 type AnyMethods = Record<string, (...args: readonly unknown[]) => unknown>
 
-/** A handler of service() gets the context only if it has more parameters than the call has arguments. */
+/** The parameter count that our handlers declare. service() passes the context only to a handler with more parameters than arguments. */
 const PARAMETERS = 256
-/** The memory of the open calls of a tab. It may make one more call while they take less. */
+/** The memory budget for a tab's open calls. New calls are refused once it is used up. */
 const MEMORY_BYTES_MAX = 33_554_432
-/** About what an open call takes beside its data, and what a parsed value of JSON takes. */
+/** Estimates of memory overhead: CALL_BYTES per open call, and VALUE_BYTES per parsed JSON value. */
 const CALL_BYTES = 4_096
 const VALUE_BYTES = 64
 
@@ -66,11 +66,11 @@ export class TabNodeCalls {
     this.#bridge.reset(new CallError('exit', `${this.#lyre.name} exited before it answered`))
   }
 
-  /** Parses the data of a step only if its size allows that. */
+  /** Checks a call step against the size and memory limits before its data is parsed. */
   #handleStep(step: CallStep): void {
     const { name, limits } = this.#lyre
     const json = measureJson(utf8(step.data))
-    // The bytes include binary data. The node counts them when it sends the call.
+    // Skip the byte limit here, because `json.bytes` includes binary data. The node checks the bytes when it sends the call.
     const excess = excessOf({ ...json, bytes: 0 }, limits.jsonBytesMax, name)
     const isCall = step.step === 'call'
     if (excess !== undefined) {

@@ -150,7 +150,7 @@ export class TabNode {
   }
 }
 
-/** The data of a call is JSON already. A second copy of a long one may not fit into the heap. */
+/** Turns long call data into bytes, because it is already JSON, and a second copy as a string may not fit into the heap. */
 function withLongData(line: TabLine): TabLine {
   const { call } = line as { readonly call: CallStep }
   if (call.data.length <= TEXT_BYTES_MAX && call.frames === undefined) return line

@@ -51,7 +51,7 @@ export class TabLines {
     this.#total = total
   }
 
-  /** Whether the tab has to confirm lines before it causes more. */
+  /** Whether the tab's unconfirmed lines exceed the high-water mark, so that its commands and events have to wait. */
   get isBehind(): boolean {
     return this.#bytes > UNSEEN_BYTES_MAX / (this.#total.bytes > CROWDED_BYTES ? 16 : 1)
   }
@@ -77,7 +77,7 @@ export class TabLines {
     this.#writtenCount = Math.max(this.#writtenCount, this.#seenCount)
   }
 
-  /** If the stream or the attempt is new, the tab may have missed all lines that it has not confirmed. */
+  /** Sets the tab's event stream. If the stream or the attempt is new, it resends all unconfirmed lines, which the tab may have missed. */
   listen(stream: BrowserStream | undefined, attempt: number): void {
     if (stream !== this.#stream || attempt !== this.#attempt) this.#writtenCount = this.#seenCount
     this.#stream = stream

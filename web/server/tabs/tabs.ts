@@ -15,7 +15,7 @@ import { type BrowserStream, type EncodedEvent, formatEvent } from './tab-send-q
 
 /** The limit is high, because tabs without a node cost little. */
 const TABS_MAX = 1_024
-/** A silent tab is kept this much longer than peers wait for its node, so that they report the true cause. */
+/** A silent tab is kept this much longer than the expiry timeout, so that peers report its node as timed out instead of as stopped. */
 const GRACE_MS = 5_000
 
 /** What tabs are connected to. */
@@ -23,7 +23,7 @@ export interface TabsOptions extends Pick<TabServices, 'viewModel'> {
   readonly clock: NodeClock
   /** Undefined: tabs cannot join. */
   readonly lyre: Lyre | undefined
-  /** With 0, the page only shows. */
+  /** How many tabs can join as peers. With 0, the page is view-only. */
   readonly peersMax: number
   /** Tabs can join, but only to read. */
   readonly isReadOnly?: boolean

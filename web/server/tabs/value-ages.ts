@@ -1,17 +1,17 @@
-// The ages of the values that a tab gets. Its node sleeps while the tab is away, and cannot know how long a value has waited for it.
+// Corrects the ages of the values sent to a tab. While the tab is away, its node is paused, and cannot know how long values were queued.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Lyre, ValueEvent } from '../../../src/index.ts'
 import { knownValues } from '../../../src/libraries/kit.ts'
 
-/** Values that have waited arrive within this time after the node wakes. */
+/** Values that were queued during a pause arrive within this time after the node wakes. */
 const BACKLOG_MS = 2_000
 
 /** Corrects ages with the help of the server's own node, which was not paused. */
 export class ValueAges {
   readonly #parent: Lyre
   #sleptAt: number | undefined
-  /** The longest sleep whose values may still arrive. */
+  /** The longest recent pause of the node: its duration, and until when values queued during it may still arrive. */
   #sleep = { ms: 0, untilAt: Number.NEGATIVE_INFINITY }
 
   constructor(parent: Lyre) {
@@ -25,7 +25,7 @@ export class ValueAges {
     if (isAwake && ms > this.#waitedMsMax()) this.#sleep = { ms, untilAt: now + BACKLOG_MS }
   }
 
-  /** A value that the server does not get, because of its group, counts as if it had waited for the whole sleep. */
+  /** The corrected age of a value. If the server's node lacks the value because of its group, assume it was queued for the whole pause. */
   of({ peer, key, value, ageMs }: ValueEvent): number {
     const ageMsMax = ageMs + Math.round(this.#waitedMsMax())
     if (ageMsMax === ageMs || value === undefined) return ageMs

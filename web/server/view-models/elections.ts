@@ -7,7 +7,7 @@ import type { Leader } from '../../../src/libraries/leaders/types.ts'
 import { watchLeader } from '../../../src/libraries/leaders/watch.ts'
 import type { NewViewEvent } from '../../shared/view-model.ts'
 
-/** Peers can invent roles without end. The role that has been quiet for the longest time goes first. */
+/** The most roles watched, because peers can create any number. The least recently active role is evicted first. */
 const ROLES_MAX = 256
 
 /** Watches each role that appears in a value, until close(). */
@@ -21,7 +21,7 @@ export class Elections {
     this.#emit = emit
   }
 
-  /** A node has a value with this key. */
+  /** Called with the key of each live value. If the key belongs to a leader role, it starts watching that role. */
   handleKey(key: string): void {
     if (!key.startsWith(ROLE_PREFIX)) return
     const role = key.slice(ROLE_PREFIX.length)

@@ -40,7 +40,7 @@ import { UpdateLog } from './update-log.ts'
 import { cut, isInternal, show } from './value-readings.ts'
 import { ValueTable, type ValueUpdate } from './value-table.ts'
 
-/** How many messages, values and other events are kept. They are apart, so that a flood of one kind hides no other. */
+/** How many events are kept per kind (messages, values, other). Each kind has its own list, so that a flood of one hides no other. */
 const KEPT_MAX = 1_000
 const LISTED_MAX = 50
 const BAR_MS = 3_000
@@ -98,7 +98,7 @@ export class LiveView {
   readonly #unwatchServers: () => void
   #cancelPoll = (): void => {}
   #count = 0
-  /** When `clock.uptime()` was 0. Events and bars are kept on that clock, because the other one jumps when it is set. */
+  /** The wall-clock time at which `clock.uptime()` was 0. Events and timeline bars store uptimes, because the wall clock can jump. */
   #bootAt = Number.NEGATIVE_INFINITY
 
   constructor(lyre: Lyre) {
@@ -139,7 +139,7 @@ export class LiveView {
     for (const unlisten of this.#unlistens) unlisten()
   }
 
-  /** Forgets a dead node or a missing device, or all of them for `*`. A node that only its peers miss has its name as its id. */
+  /** Dismisses a dead node or a missing device, or all for `*`. For a node that is known only from peers' reports, `id` is its name. */
   dismiss(id: string): void {
     this.#missingDevices.dismiss(id)
     const byName = { subjects: [id.slice(0, NAME_LENGTH_MAX)], enteredAt: Number.NEGATIVE_INFINITY }
@@ -226,13 +226,13 @@ export class LiveView {
     else this.#add(update, update.kind === 'message' ? this.#messages : this.#changes)
   }
 
-  /** @returns whether the page shows it. */
+  /** Records a value update. @returns whether the value is a reading that the page shows. */
   #takeValue(update: ValueUpdate & Pick<ValueEvent, 'peer'>): boolean {
     const { uuid } = update.peer
     const now = this.#lyre.clock.uptime()
     this.#handleLibraryValue(update)
     this.#updates.handleStatus(update, Math.round(now - update.ageMs))
-    // The node drops the values of a peer that has exited, but they are its last ones.
+    // Ignore the deletions that follow a peer's exit, so that the page keeps showing its last values.
     if (this.#lyre.peer(uuid) === undefined) return false
     const isShown = !isInternal(update.key)
     this.#nodeTable.handleWork(uuid, isShown ? 'values' : 'work', now)
@@ -271,7 +271,7 @@ export class LiveView {
   }
 }
 
-/** A hint only says how to show another value. */
+/** Whether a key holds application data, as opposed to an internal value or a display hint for another value. */
 function isReading(key: string): boolean {
   return !isInternal(key) && !key.startsWith(HINT_PREFIX)
 }
@@ -307,7 +307,7 @@ function describe(event: WatchedEvent, host: Lyre): NewViewEvent {
         quote: quoteOf(event.content),
       }
     case 'whisper':
-      // Its content is for the program, not for everybody who sees the page.
+      // Omit the content, because a whisper is meant for the program, not for everybody who sees the page.
       return { kind: 'message', text: `whispered to ${host.name}`, peer: host.uuid }
     case 'value': {
       const { key, value } = event

@@ -10,7 +10,7 @@ import type { ViewDetails, ViewDevice } from '../../shared/view-model.ts'
 export class MissingDevices {
   readonly #lyre: Lyre
   readonly #unwatch: () => void = () => {}
-  /** The ids of devices, until they are here again. */
+  /** The ids of the missing devices that a user has dismissed. An id is removed when its device returns. */
   readonly #dismissed = new Set<string>()
   #listing: DeviceListing | undefined
 

@@ -1,4 +1,4 @@
-// Decides which reports of missing nodes the page shows: all, except those that it shows as nodes, and those that a user has dismissed.
+// Filters the peers' reports of missing nodes. It hides a report if the page already lists the node, or a user has dismissed the report.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { ViewProblem } from '../../shared/view-model.ts'
@@ -15,7 +15,7 @@ const SLACK_MS = 5_000
 export interface Absence {
   /** What peers call the node: its name, and its tagged name if another node has the same name. */
   readonly subjects: readonly string[]
-  /** An absence that began earlier is another one. */
+  /** When the node entered. An absence that began before this time belongs to another node with the same name. */
   readonly enteredAt: number
 }
 
@@ -24,9 +24,9 @@ interface Span {
   readonly toAt: number
 }
 
-/** Times are on `clock.uptime()`. */
+/** Remembers dismissed absences, and filters the reports of missing nodes. Times are on `clock.uptime()`. */
 export class Absences {
-  /** By subject: the absences that began in these times. */
+  /** For each node name, time spans: an absence that began within one of them is dismissed. */
   readonly #dismissed = new RecentMap<string, readonly Span[]>(DISMISSED_MAX)
 
   /** A later absence of the same node is shown again. */
@@ -37,7 +37,7 @@ export class Absences {
     }
   }
 
-  /** One report for each code and subject. @param shown the nodes that the page shows as silent or dead. */
+  /** The reports to show, one per code and subject. @param shown the nodes that the page already shows as silent or dead. */
   select(reports: readonly ViewProblem[], shown: readonly Absence[]): ViewProblem[] {
     const enteredAts = new Map<string, number>()
     for (const { subjects, enteredAt } of shown) {

@@ -38,8 +38,8 @@ export function inheritFlags(earlier: Identity, later: Identity): void {
 }
 
 /**
- * 3: the same name and id. 2: it was renamed. 1: only the same name, as with a new SD card. 0: it is another node.
- * A command or a tab that has the name of a dead program does not bring it back.
+ * Scores whether `later` is a restart of `earlier`. 3: same name and id. 2: same id, renamed. 1: only the same name, as with a new SD card.
+ * 0: another node. A command or a tab never matches a dead program, even with the same name.
  */
 export function matchScore(earlier: Identity, later: Identity): number {
   if (earlier.role === 'browser' || earlier.role !== later.role) return 0

@@ -18,13 +18,13 @@ import { cut, isInternal } from './value-readings.ts'
 import type { ValueTable } from './value-table.ts'
 
 const DEAD_MAX = 250
-/** How long a node stays in the picture after an exit that is of no interest. */
+/** How long a node stays in the graph after its exit, if it is not kept as a dead node. */
 const LINGER_MS = 4_000
-/** The last values of a run can arrive this much later than the next run. */
+/** When a node restarts, the last values of its old run can arrive this long after the new run has entered. */
 const OVERLAP_MS = 4_000
-/** A node without a name cannot return to its place. If it says goodbye sooner than this, it was only a test, and is not kept. */
+/** An unnamed node that stops cleanly within this time counts as a test, and is not kept, because no restart could ever replace it. */
 const TRIAL_MS = 60_000
-/** The details of a living node have all its groups and headers. */
+/** The most groups or headers kept per node. The details of a running node still list all of them. */
 const LISTED_MAX = 32
 const HEADER_LENGTH_MAX = 200
 
@@ -36,7 +36,7 @@ interface LiveNode {
   activeAt: number
   /** When it was last heard, while it is evasive or silent. */
   quietAt?: number | undefined
-  /** How long it and the nodes that it has replaced were here before. */
+  /** The total time for which the earlier runs of this node were present. */
   formerMs: number
   /** `values`: it has set values that the page shows. `work`: it has served, or used a library of Lyre. */
   has: 'nothing' | 'work' | 'values'
@@ -45,11 +45,11 @@ interface LiveNode {
 interface Dead extends Pick<LiveNode, 'identity' | 'formerMs' | 'has'> {
   readonly node: ViewNode
   readonly details: ViewDetails
-  /** Undefined for a command that has ended. The page does not show it, and keeps its lines for its next run. */
+  /** Undefined for a command that has ended. The page hides such a node, but keeps its plot lines for its next run. */
   readonly absence: Absence | undefined
 }
 
-/** Keeps the table of values in step with its nodes. Times are on `clock.uptime()`. */
+/** Tracks running and dead nodes, and keeps the ValueTable in sync with them. Times are on `clock.uptime()`. */
 export class NodeTable {
   readonly #lyre: Lyre
   readonly #table: ValueTable
@@ -178,7 +178,7 @@ export class NodeTable {
     if (least !== undefined) this.#table.forget(least.node.id)
   }
 
-  /** A program that crashes and restarts is back before its earlier run has exited. A node that ran beside it is another machine. */
+  /** Finds an exited node's restart, which enters before a crashed run expires. A node that ran concurrently is another machine. */
   #findSuccessor(ended: LiveNode, now: number): [uuid: string, life: LiveNode] | undefined {
     const { identity, enteredAt, activeAt, quietAt } = ended
     const heardAt = Math.max(activeAt, quietAt ?? now - this.#lyre.timeouts.evasiveTimeoutMs)
@@ -217,7 +217,7 @@ function absenceOf({ uuid, name, headers }: Peer, { enteredAt }: LiveNode): Abse
   return { subjects: [name, taggedName(name, headers[ID_HEADER] ?? uuid)], enteredAt }
 }
 
-/** Whether a node stays on the page after its exit, because its absence or its last values matter. */
+/** Whether a node stays on the page after its exit, so that users can see that it is gone, and read its last values. */
 function isKept(peer: Peer, { node, has, formerMs, identity }: Dead): boolean {
   if (node.kind === 'browser') return false
   if (identity.role === 'visitor' && has !== 'values') return false
@@ -225,7 +225,7 @@ function isKept(peer: Peer, { node, has, formerMs, identity }: Dead): boolean {
   return has !== 'nothing' && !(isNameless(peer) && formerMs < TRIAL_MS)
 }
 
-/** The groups of applications. */
+/** Filters out Lyre's internal groups. */
 export function groupsShown(groups: readonly string[]): string[] {
   return groups.filter((group) => !isInternal(group))
 }

@@ -5,22 +5,22 @@ import type { ValueTable } from './value-table.ts'
 
 /** If the server does nothing for longer, it has slept. */
 const SLEEP_MS = 1_500
-/** Values that have waited for the server arrive within this time after it wakes. */
+/** Values that were queued while the server was suspended arrive within this time after it wakes. */
 const BACKLOG_MS = 5_000
 /** The delayed values of one node arrive in a burst, which takes at most this fraction of the sleep. */
 const BURST_SHARE = 0.05
 
 /** Why the lines of a node are interrupted. */
 interface Away {
-  /** Until then, its values may have waited for the server. */
+  /** Until this time, the node's values count as stale, because they may have been queued while the server was suspended. */
   untilAt: number
-  /** How long these values take, from the first to the last. */
+  /** The longest expected duration of the burst of queued values. */
   readonly burstMs: number
-  /** When the latest of them arrived. */
+  /** When the latest stale value arrived. */
   staleAt?: number
 }
 
-/** Times are on `clock.uptime()`. */
+/** Begins and ends the gaps in plot lines. Times are on `clock.uptime()`. */
 export class Gaps {
   readonly #lyre: Lyre
   readonly #table: ValueTable
@@ -34,7 +34,7 @@ export class Gaps {
     this.#awakeAt = lyre.clock.uptime()
   }
 
-  /** Call this before the table changes or is read, because any of these can be the first step after a sleep. */
+  /** Detects that the server was suspended. Call it before every read or change of the table, since any may be the first after waking. */
   noticeSleep(now: number): void {
     const sleptAt = this.#awakeAt
     this.#awakeAt = now
@@ -63,12 +63,12 @@ export class Gaps {
     if (untilAt <= now) this.#away.set(uuid, { untilAt: now, burstMs: 0 })
   }
 
-  /** A new session brings all values again, with their true ages. */
+  /** Stops tracking the gap of a node that enters again, because its new session resends all values with their true ages. */
   handleEnter(uuid: string): void {
     this.#away.delete(uuid)
   }
 
-  /** Call this before the table gets a value. @returns whether it may have waited for the sleeping server, so that its age is unknown. */
+  /** Call this before adding a value to the table. @returns whether its age is unknown, as it may have been queued during a suspend. */
   handleValue(uuid: string, now: number): boolean {
     const away = this.#away.get(uuid)
     if (away === undefined) return false

@@ -22,11 +22,11 @@ import {
   sidesOf,
 } from './run-state.ts'
 
-/** A longer run loses its beginning, because a failure is at the end. */
+/** The most moments kept. A longer run loses its earliest moments, because a failure comes at the end. */
 const MOMENTS_MAX = 500_000
-/** How many messages the list has, and how many other events. */
+/** The event list has at most this many messages, plus at most this many other events. */
 const LISTED_MAX = 50
-/** How many faults the result names. The latest are closest to a failure. */
+/** The most faults listed in a run's result. The latest are kept, because they are closest to the failure. */
 const FAULTS_MAX = 200
 
 /** A run that may still be going on. */
@@ -114,7 +114,7 @@ export class Recording {
     }
   }
 
-  /** The moment that leads to a step. */
+  /** The moment that advanced the run from `step - 1` to `step`. Undefined outside the recording. */
   #momentOf(step: number): Moment | undefined {
     return this.#moments[step - this.#first.step - 1]
   }
@@ -129,7 +129,7 @@ export class Recording {
     return this.#first.step + low
   }
 
-  /** The nearest step in a direction whose moment fits, or the one beyond the end. */
+  /** The nearest step from `from` in `direction` whose moment matches `fits`. Without a match, the first step out of range. */
   #find(from: number, direction: 1 | -1, fits: (moment: Moment) => boolean): number {
     for (let step = from + direction; ; step += direction) {
       const moment = this.#momentOf(step)

@@ -8,13 +8,13 @@ import type {
 } from '../../../src/node/status/simulation-timeline.ts'
 import type { ViewDetails, ViewLink, ViewNode } from '../../shared/view-model.ts'
 
-/** More lines than these only hide each other. */
+/** The most links drawn in the graph. More would only cover each other. */
 const LINKS_MAX = 500
 
 interface RecordedNode {
   readonly id: string
   readonly facts: NodeFacts
-  /** How it sees its peers, by name. */
+  /** The condition of each peer as this node sees it, by peer name. */
   readonly peers: Map<string, NodeCondition>
 }
 
@@ -26,7 +26,7 @@ export interface RunState {
   readonly faults: Map<string, LastingFault>
 }
 
-/** Lets one moment pass. */
+/** Applies one recorded moment to the state. */
 export function advance(state: RunState, moment: Moment): void {
   const { nodes, faults } = state
   const { node: id = '', facts, sees, begins, ends } = moment
@@ -51,7 +51,7 @@ export function nodesOf({ nodes }: RunState): ViewNode[] {
   })
 }
 
-/** The faults that last at a time. */
+/** The faults that are active at time `at`. */
 export function faultsOf({ faults }: RunState, at: number): LastingFault[] {
   return [...faults.values()].filter(({ untilAt }) => untilAt === undefined || untilAt > at)
 }
@@ -72,7 +72,7 @@ export function sidesOf(state: RunState, at: number): string[][] {
   return [...sides.values()]
 }
 
-/** The links between nodes. If they are too many: those of the chosen node, or else some that have a problem. */
+/** The links between nodes. Above LINKS_MAX, only the chosen node's links or, if none is chosen, a sample of the unhealthy links. */
 export function linksOf(
   state: RunState,
   { at, chosen }: { at: number; chosen: string | undefined },

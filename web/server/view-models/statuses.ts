@@ -18,12 +18,12 @@ const IDLE_MS = 10_000
 const FRESH_MS = 500
 /** Ages are rounded. A smaller difference must not make each view model differ from the last one. */
 const NOISE_MS = 1_000
-/** Each peer of a node that has crashed reports these. */
+/** The problem codes with which peers report another node's crash. */
 const CRASH_CODES = [MISSING, 'peer-restarting']
 
 interface Report {
   readonly statuses: readonly NodeStatus[]
-  /** What each node says about the crashes of others. */
+  /** The nodes' reports of other nodes' crashes. */
   readonly crashes: readonly ViewProblem[]
 }
 
@@ -34,11 +34,11 @@ type ReportedStatus = Pick<
   readonly node: string
 }
 
-/** Times are on `clock.uptime()`. */
+/** Collects and caches the problems that nodes report. Times are on `clock.uptime()`. */
 export class Statuses {
   readonly #lyre: Lyre
   readonly #unlisten: () => void
-  /** On `clock.now()`. Null unless the node has started since this object exists. */
+  /** The `clock.now()` time at which the node started. Null if it has not started since this object was created. */
   #startedAt: number | null = null
   #watch: StatusWatch | undefined
   #cancelIdle = (): void => {}

@@ -1,4 +1,4 @@
-// Follows the updates of peers. A failure outlasts its offer, which ends when the publisher gives up.
+// Tracks peers' updates from file offers. A failure is remembered even after the publisher gives up and its offer ends.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { groupOfOffer, readOffer } from '../../../protocol/files/files.ts'
@@ -13,14 +13,14 @@ const FAILURES_MAX = 1_024
 /** What is remembered of an offer. */
 interface KnownOffer {
   readonly name: string
-  /** The last version that its publisher had. */
+  /** The id of the last version that the publisher offered. */
   readonly id: string | undefined
 }
 
 /** Reads the live values of `lyre/files`. */
 export class UpdateLog {
   readonly #emit: (event: NewViewEvent) => void
-  /** By the key of their statuses. */
+  /** The known offers, by the key under which peers publish their status for the offer. */
   readonly #offers = new RecentMap<string, KnownOffer>(OFFERS_MAX)
   /** By node and key. */
   readonly #failures = new RecentMap<string, Omit<FailedUpdate, 'name'> & { key: string }>(
@@ -38,7 +38,7 @@ export class UpdateLog {
       .map(({ key, ...failure }) => ({ ...failure, name: this.#nameOf(key) }))
   }
 
-  /** Any node, also that of the page, has this value. */
+  /** Called with the live values of any node, including the server's own. It remembers those that describe an offer. */
   handleOffer(key: string, value: unknown): void {
     const offer = groupOfOffer(key) === undefined ? undefined : readOffer(value)
     if (offer === undefined) return

@@ -2,12 +2,12 @@
 
 import type { Point, PointsQuery } from '../../shared/values.ts'
 
-/** For all series together. A point has 16 bytes, or 24 with a unit. */
+/** The most points in all series together. A point takes 16 bytes, or 24 with a unit. */
 const POINTS_MAX = 1_000_000
 const SERIES_POINTS_MAX = 8_000
 /** Seven days. */
 const KEPT_MS = 604_800_000
-/** All points of the last minute are equally important. */
+/** Thinning keeps all points younger than this at the same, highest resolution. */
 const RECENT_MS = 60_000
 
 /** Alternating times and numbers. A number holds until the next point. NaN begins a gap. */
@@ -17,10 +17,10 @@ export interface Series {
   units?: string[] | undefined
 }
 
-/** Shares a number of points among all series. */
+/** Stores the points of all series within one shared budget, and thins them when it is exceeded. */
 export class History {
   readonly #pointsMax: number
-  /** The first one is thinned next. */
+  /** All series, in the round-robin order in which they are thinned. */
   readonly #all = new Set<Series>()
   #count = 0
 
@@ -28,7 +28,7 @@ export class History {
     this.#pointsMax = pointsMax
   }
 
-  /** The number holds from `at` on, in place of any later points. */
+  /** Adds a point at `at`, and removes any later points of the series. */
   add(series: Series, at: number, number: number, unit = ''): void {
     const { points } = series
     for (; points.at(-2)! > at; this.#count--) {
@@ -51,7 +51,7 @@ export class History {
     }
   }
 
-  /** The last number has another unit, from `at` on. */
+  /** Changes the unit of the series' last number, from `at` on. */
   setUnit(series: Series, at: number, unit: string): void {
     const number = series.points.at(-1) ?? Number.NaN
     if (Number.isNaN(number)) return
@@ -60,7 +60,7 @@ export class History {
     else series.units?.splice(-1, 1, unit)
   }
 
-  /** Moves all points of an earlier series before those of another, which then begins at `fromAt` at the earliest. */
+  /** Moves all points of `earlier` to the front of `series`. Points of `series` that are older than `fromAt` move to `fromAt`. */
   prepend(series: Series, earlier: Series, fromAt: number): void {
     if (earlier.points.length === 0) return
     fillUnit(earlier, series.units?.[0] ?? '')
@@ -79,7 +79,7 @@ export class History {
     series.units = undefined
   }
 
-  /** Leaves a quarter of `countMax` free, so that this is rarely needed. */
+  /** Downsamples a series to three quarters of `countMax`, so that it rarely has to be thinned again. */
   #thin(series: Series, now: number, countMax: number): void {
     const before = series.points.length
     for (let detail = countMax / 16; series.points.length / 2 > 0.75 * countMax; detail /= 1.5) {
@@ -96,7 +96,7 @@ function unitsOf({ points, units }: Series): string[] {
   return units ?? Array<string>(points.length / 2).fill('')
 }
 
-/** The first unit also counts for the points before it, and one that returns fills the time without a unit. */
+/** Backfills `unit` into the trailing points that have none, unless the series had a different unit before them. */
 export function fillUnit(series: Series, unit: string): void {
   if (unit === '') return
   series.units = unitsOf(series)
@@ -104,7 +104,7 @@ export function fillUnit(series: Series, unit: string): void {
   if ((series.units[last] ?? unit) === unit) series.units.fill(unit, last + 1)
 }
 
-/** The indexes of the points to keep: of each span of time the lowest, the highest and the last point, and a gap. A span lasts about its age divided by `detail`. */
+/** The indexes to keep: the lowest, highest and last point, and one gap, of each time bucket. A bucket spans about its age / `detail`. */
 function thinned(points: readonly number[], now: number, detail: number): number[] {
   const kept: number[] = []
   let index = 0
@@ -121,7 +121,7 @@ function thinned(points: readonly number[], now: number, detail: number): number
   return kept
 }
 
-/** The indexes of notable points from `begin` until a time, or -1. */
+/** Scans from index `begin` until `endAt`. @returns the indexes of the lowest point, highest point and last gap (or -1), and of the end. */
 function survey(
   points: readonly number[],
   begin: number,

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto'
 import { type Format, isDecimal } from '../../shared/values.ts'
 
-/** An object with more fields also gets a row for the whole. */
+/** The most fields of an object that get their own rows. A larger object also gets one row for the whole value. */
 const FIELDS_MAX = 32
 const DEPTH_MAX = 3
 /** A longer list is one text. */
@@ -18,7 +18,7 @@ const SWITCHES = new Map(Object.entries({ false: 0, true: 1, off: 0, on: 1 }))
 export interface Reading {
   readonly text: string
   readonly number: number | undefined
-  /** What follows the key of the value in that of its hint, such as `/humidity`. */
+  /** The suffix that is appended to the value's key to find this field's display hint, such as `/humidity`. */
   readonly hintPath: string
 }
 
@@ -73,7 +73,7 @@ function* fieldsOf(whole: Field, depth: number): Generator<Field> {
   }
 }
 
-/** No two names give the same step, because each field needs a row of its own. */
+/** The path segment for a field name, such as `.humidity`. Distinct names give distinct segments, because each field needs its own row. */
 function stepOf(name: string): string {
   if (name.length <= FIELD_LENGTH_MAX)
     return /[.[]/.test(name) ? `[${JSON.stringify(name)}]` : `.${name}`

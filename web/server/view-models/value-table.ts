@@ -22,7 +22,7 @@ const ROWS_MAX = 20_000
 const NODE_ROWS_MAX = 2_000
 /** How many deleted values keep their history, in case they are set again. */
 const DELETED_MAX = 2_000
-/** Tabs poll only the end of a line, so a change older than this needs a new revision. */
+/** A point added further in the past than this increments the line's revision, because tabs otherwise poll only the end of a line. */
 const AMENDMENT_MS = 1_000
 const REMOVALS_MAX = 10_000
 /** The rest of a long reply waits for the next query. */
@@ -35,18 +35,18 @@ interface Entry extends Series {
   readonly path: string
   reading: Reading
   setAt: number
-  /** The time of the latest value in the line. Later points only begin or end gaps. */
+  /** The time of the plot line's latest value. Any later points only begin or end gaps. */
   datedAt: number
   /** When its first value arrived. */
   foundAt: number
-  /** The line of the earlier runs of its node ends here. No later value changes it. */
+  /** The end of the plot history inherited from the node's earlier runs. New values never change points before this time. */
   fixedAt: number
   latest: Latest | undefined
   revision: number
-  /** 0 while it is hidden. */
+  /** The row id, or 0 while the row is hidden. */
   id: number
   version: number
-  /** It was among the last values of the node that its owner has replaced. */
+  /** Whether this entry was one of the last values of the node's previous run, and has not been set again since. */
   isInherited: boolean
 }
 
@@ -54,7 +54,7 @@ interface Owner {
   readonly node: string
   /** By key and path. */
   readonly entries: Map<string, Map<string, Entry>>
-  /** By the keys of their hints, without the prefix. The limits of values bound their number. */
+  /** The display hints, by their key without HINT_PREFIX. The node's limits on live values bound the size of this map. */
   readonly formats: Map<string, Format>
   rowCount: number
 }
@@ -64,7 +64,7 @@ export interface ValueUpdate {
   readonly key: string
   readonly value: unknown
   readonly ageMs: number
-  /** It has waited for an unknown time, and gets no point. */
+  /** If true, the value was queued for an unknown time, so it adds no point to the plot. */
   readonly isStale?: boolean
 }
 
@@ -76,7 +76,7 @@ export class ValueTable {
   /** In the order of their ids. */
   readonly #rows = new Map<number, Entry>()
   readonly #deleted = new Set<Entry>()
-  /** The lines that wait for a later run of their node. All nodes may restart at once. */
+  /** Hidden entries, whose history is kept for their node's next run. It holds up to ROWS_MAX, because all nodes may restart at once. */
   readonly #waiting = new Set<Entry>()
   readonly #removed: number[] = []
   #removals = 0
@@ -127,7 +127,7 @@ export class ValueTable {
       const known = owner.entries.get(key)?.get(path)
       if (!known?.id && !this.#ensureCapacity(owner)) continue
       const entry = known ?? adopt({ owner, key, path, reading, setAt, ...blankLine(now) })
-      // An old value that arrives again must not cover the time in which its node was away.
+      // Plot a resent old value at its arrival time, so that it does not fill the gap during which its node was away.
       const isOld = reading.number === entry.reading.number && setAt < entry.points.at(-2)!
       Object.assign(entry, { reading, setAt, isInherited: false })
       if (!isStale) {
@@ -152,7 +152,7 @@ export class ValueTable {
     }
   }
 
-  /** A node is gone. Its rows stay, and its lines end. If it had no time to set values, those of its predecessor return. */
+  /** Ends the plot lines of a node that is gone, but keeps its rows. If it never set a value, its previous run's rows are shown again. */
   end(node: string, at: number): void {
     const isEmpty = !this.has(node)
     this.interrupt(node, at)
@@ -261,12 +261,12 @@ export class ValueTable {
     this.#show(entry)
   }
 
-  /** Values keep the order in which they were set, whatever their ages say. */
+  /** Adds a point, but never before the latest value, so that values stay in the order in which they were set, whatever their ages. */
   #addPoint(entry: Entry, at: number, number: number): void {
     this.#history.add(entry, Math.max(entry.datedAt, Math.round(at)), number, unitOf(entry))
   }
 
-  /** Values of the successor that are older than the end of the earlier line count from their arrival. */
+  /** Prepends an earlier run's history. If the two overlap, the successor's line starts no earlier than the arrival of its first value. */
   #prepend(successor: Entry, earlier: Entry): void {
     const { fixedAt, foundAt } = earlier
     const fromAt = successor.points[0]! < fixedAt ? Math.max(fixedAt, successor.foundAt) : fixedAt
@@ -373,7 +373,7 @@ function blankLine(now: number): Omit<Entry, 'owner' | 'key' | 'path' | 'reading
   }
 }
 
-/** Lists an entry with its owner. */
+/** Adds an entry to its owner's map of entries. */
 function adopt(entry: Entry): Entry {
   const { owner, key, path } = entry
   owner.entries.set(key, (owner.entries.get(key) ?? new Map<string, Entry>()).set(path, entry))
