@@ -6,7 +6,7 @@ import { parseJson } from './json-reader.ts'
 /** The parsed argument. */
 export interface TypedData {
   readonly value: unknown
-  /** Set if the value is a string that was probably meant as something else. It continues a sentence that names the argument. */
+  /** Set if the value is a string that was probably meant as another type. A sentence without its subject: "is not JSON, ...". */
   readonly warning?: string
 }
 

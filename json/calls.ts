@@ -6,7 +6,7 @@ import { isName } from './command-schemas.ts'
 import { dataFromJson } from './data.ts'
 import { identityOf, type JsonLine } from './json.ts'
 
-/** Many more would exceed the stack. */
+/** Arguments are spread into a function call, so many more would overflow the stack. */
 const ARGUMENTS_MAX = 10_000
 
 /** A method with its service. */

@@ -1,4 +1,4 @@
-// Checks the keys of a command and the types of its fields, once, where it comes in. Code behind this can rely on them.
+// Validates the keys and field types of a command once, on input, so that later code can rely on them.
 
 import { UsageError } from '../src/index.ts'
 import type { JsonLine } from './json.ts'
@@ -9,7 +9,7 @@ export type Field = (value: unknown, key: string) => unknown
 /** The fields of an object. */
 export interface Shape {
   readonly needed?: Readonly<Record<string, Field>>
-  /** Null is the same as leaving one out, unless the field is ANY. */
+  /** The optional fields. `null` counts as omitted, unless the field's type is ANY. */
   readonly optional?: Readonly<Record<string, Field>>
 }
 
@@ -22,7 +22,7 @@ export interface Command {
 
 const NAME_LENGTH_MAX = 255
 
-/** A field whose values pass a test. @param what they are, as in "has to be a text". */
+/** Creates a Field that accepts the values for which `fits` is true. @param what completes the error "has to be ...". */
 export function field(what: string, fits: (value: unknown) => boolean): Field {
   return (value, key) => {
     if (fits(value)) return value
@@ -30,7 +30,7 @@ export function field(what: string, fits: (value: unknown) => boolean): Field {
   }
 }
 
-/** Whether it is an object of JSON. */
+/** Whether a value is a JSON object: not null, an array or bytes. */
 export function isObject(value: unknown): value is JsonLine {
   return (
     typeof value === 'object' &&

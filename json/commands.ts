@@ -111,7 +111,7 @@ function whisper(lyre: Lyre, to: string, content: (string | Uint8Array)[]): Json
   return { reply: 'whisper', to, uuid: peer.uuid, count: lyre.whisper(peer, content) }
 }
 
-/** The peer with this uuid or stable id, or all peers with this name. If names are verified, stable ids do not count. */
+/** The peer with this uuid or stable id, or all peers with this name. Stable ids are ignored while the list of devices is enforced. */
 export function peersOf(lyre: Lyre, to: string): Peer[] {
   const claimant = lyre.peerByStableId(to)
   // Any device can claim any stable id, also one that equals the name of another node.

@@ -29,7 +29,7 @@ export function valueToJson(value: unknown): unknown {
   return withItems(value, valueToJson)
 }
 
-/** Bytes as `{"base64":...}`. @param isLong whether they are converted piece by piece. */
+/** Converts bytes to `{"base64":...}`. @param isLong whether to encode them lazily, in pieces. */
 export function bytesToJson(view: ArrayBufferView, isLong = view.byteLength > PIECE_BYTES): object {
   const bytes = asBuffer(view)
   return { base64: isLong ? longBase64(bytes) : bytes.toString('base64') }
@@ -70,14 +70,14 @@ export function bytesOfData(value: unknown): number {
   return bytes
 }
 
-/** An array or an object with converted items. It is the same one if no item has changed. */
+/** Maps the items of an array or object through `convert`. Returns the original if no item changed. */
 function withItems(whole: object, convert: (item: unknown) => unknown): object {
   const items = whole as Readonly<Record<string | number, unknown>>
   let copy: object | undefined
   for (const key of Array.isArray(whole) ? whole.keys() : Object.keys(whole)) {
     const item = convert(items[key])
     if (item === items[key]) continue
-    // The copy has `__proto__` as its own key if the original has, so no assignment reaches a prototype.
+    // Spreading keeps an own `__proto__` key as an own key, so the assignment below cannot change a prototype.
     copy ??= Array.isArray(whole) ? [...whole] : { ...whole }
     Reflect.set(copy, key, item)
   }

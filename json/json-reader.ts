@@ -1,5 +1,5 @@
-// Parses the JSON of other programs. It is measured first, because parsed JSON can take thirty times its bytes. The content of
-// messages and base64 may exceed the limit for JSON: they become bytes, which are outside the heap.
+// Parses JSON from other programs. The input is measured first, because parsed JSON can use thirty times its size in memory. Message
+// content and base64 data are exempt from the JSON limit, because they become byte arrays outside the heap.
 
 import { randomUUID } from 'node:crypto'
 import { jsonExcess, measureJson } from '../protocol/base/json-size.ts'
@@ -14,7 +14,7 @@ export const LINE_BYTES_MAX = 100_000_000
 const QUOTE = 0x22
 const BACKSLASH = 0x5c
 const NUMBER_BYTES: ReadonlySet<number | undefined> = new Set(Buffer.from('0123456789+-.eE'))
-/** A double keeps any number of this length without an exponent. */
+/** A number literal of at most this length, without an exponent, loses no digits as a double. */
 const SAFE_NUMBER_BYTES = 15
 /** Shorter strings are never extracted as bytes, so they always count against the JSON limit. */
 const LONG_TEXT_BYTES = 1_024
@@ -24,7 +24,7 @@ const NEAR_BYTES = 300
 /** Stands in for bytes while the rest is parsed. It is random, so that no input can forge it. */
 const PLACEHOLDER = randomUUID()
 
-/** Gets a string with its quotes, or a number. @param depth how many arrays and objects are around it. */
+/** Receives the byte range of a number, or of a string including its quotes. @param depth how many arrays and objects enclose it. */
 type TokenHandler = (start: number, end: number, depth: number) => void
 
 /**
@@ -64,7 +64,7 @@ export function salvageFields(given: Uint8Array, keys: readonly string[]): Recor
       const text = isNear ? json.toString('latin1', start + 1, end - 1) : ''
       key = keys.includes(text) && !(text in fields) && isKey(json, end) ? text : undefined
     } catch {
-      // Each key is tried once, because errors are slow.
+      // Mark the key as seen, so that it is not parsed again: exceptions are slow.
       fields[key as string] = undefined
       key = undefined
     }
@@ -72,7 +72,7 @@ export function salvageFields(given: Uint8Array, keys: readonly string[]): Recor
   return fields
 }
 
-/** Whether an object that parseJson() or its reader has refused has a key that is not among these. */
+/** Whether a JSON object has a top-level key that is not in `keys`. Works on input that was refused by parseJson() or its caller. */
 export function hasOtherKey(given: Uint8Array, keys: readonly string[]): boolean {
   const json = asBuffer(given)
   let hasOther = false
@@ -88,7 +88,7 @@ export function hasOtherKey(given: Uint8Array, keys: readonly string[]): boolean
 export function fromBase64(text: string): Uint8Array | undefined {
   const end = text.search(/[^A-Za-z0-9+/]|$/)
   if (/[^=]/.test(text.slice(end))) return undefined
-  // Buffer ignores the bits that are left over in the last characters.
+  // Buffer silently ignores leftover bits in the last characters, so check that those characters survive a round trip.
   const last = text.slice(end - (end % 4), end)
   const isWhole = Buffer.from(last, 'base64').toString('base64').replaceAll('=', '') === last
   return isWhole ? Buffer.from(text, 'base64') : undefined

@@ -1,8 +1,8 @@
-// Writes JSON. A message of 64 MiB can be 400 million characters of it, so long parts become text only piece by piece.
+// Writes JSON. A 64 MiB message can expand to 400 million characters, so long values are serialized lazily, in pieces.
 
 import { randomUUID } from 'node:crypto'
 
-/** Shorter data are converted at once. It is a multiple of 3, so that pieces of base64 can be joined. */
+/** The size of each piece of a long value. Shorter values are converted at once. A multiple of 3, so that base64 pieces can be joined. */
 export const PIECE_BYTES = 49_152
 /** Stands in for a LongJson while the rest is written. It is random, so that no peer can forge it. */
 const PLACEHOLDER = randomUUID()
@@ -18,7 +18,7 @@ const ESCAPES: Readonly<Record<number, string>> = Object.fromEntries(
 
 /** JSON that is serialized lazily, in pieces. It can stand for a value in the argument of encodeJson(). */
 export class LongJson {
-  /** The memory that it holds. */
+  /** How many bytes of memory this object retains. */
   readonly bytes: number
   /** Its text, without control characters. */
   readonly pieces: () => Iterable<string>

@@ -78,7 +78,7 @@ export function contentFromJson(content: unknown): (string | Uint8Array)[] {
   return Array.isArray(content) ? content.map(frameFromJson) : [frameFromJson(content)]
 }
 
-/** Reads a live value of a command. @throws UsageError if it is `{"base64":...}` without base64. */
+/** Decodes the live value given in a command. @throws UsageError if it is `{"base64":...}` with invalid base64. */
 export function valueFromJson(value: unknown): unknown {
   return bytesFromJson(value, NO_CONTENT) ?? value
 }

@@ -32,7 +32,7 @@ import type { JsonLine } from './json.ts'
 
 const NAMES = field('an array of names', (value) => Array.isArray(value) && value.every(isName))
 
-/** The commands of changeMap(). The key that names the command has the name of the map as its value. */
+/** The commands of changeMap(). The value of the command's key is the name of the map, as in `{"mapDelete":"settings",...}`. */
 export const MAP_CHANGES: Readonly<Record<string, Shape>> = {
   mapSet: {
     needed: { mapSet: NAME, key: TEXT, value: ANY },
@@ -45,7 +45,7 @@ export const MAP_CHANGES: Readonly<Record<string, Shape>> = {
 interface ChangeFields extends MapSetOptions, MapSyncOptions {
   readonly key: string
   readonly value?: unknown
-  /** False: a value such as `{ base64 }` stays an object. */
+  /** If false, a value such as `{ base64 }` stays an object and is not decoded to bytes. */
   readonly isBytes?: boolean | undefined
 }
 
@@ -65,7 +65,7 @@ export interface ViewedMap {
 }
 
 /**
- * Opens a map without a disk, and fetches the entries of signers without the right, which holders use but do not pass on.
+ * Opens a map in memory. Also fetches the entries whose signers lack the write right, because holders use those but do not forward them.
  * @throws the errors of openMap() and review().
  */
 export async function viewMap(
@@ -95,7 +95,7 @@ export async function fetchUnruled(
   return entries.map((entry) => ({ ...entry, writer: signerOf(list, entry) }))
 }
 
-/** Whether a replaced device has signed an entry of a map, and the device that has its name now may write that key. */
+/** Whether an entry was signed by a device that has since been replaced, and its successor (same name) may write the entry's key. */
 export function isInherited(
   list: DeviceListing,
   map: string,
@@ -126,7 +126,7 @@ function signerOf(list: DeviceListing, { signer, writer }: ReviewedEntry): strin
 }
 
 /**
- * Like `map.watch()`, for a reader that may be slow. While it is, only the last change of each key waits.
+ * Like `map.watch()`, for a reader that may be slow. While the reader is busy, only the latest change of each key is queued.
  * @param write returns a promise if the next entry has to wait.
  */
 export function followMap(
@@ -155,7 +155,7 @@ export function followMap(
   }
 }
 
-/** An entry. That of a deleted key has no `value`. An object that could be taken for bytes has `isBytes: false`. */
+/** A map entry as JSON. A deleted key has no `value`. An object value that could be mistaken for bytes gets `isBytes: false`. */
 export function entryToJson<Entry extends MapEntry>(entry: Entry): Entry {
   const { value } = entry
   const looksLikeBytes = !(value instanceof Uint8Array) && 'base64' in Object(value)

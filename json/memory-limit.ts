@@ -5,7 +5,7 @@ import type { Lyre } from '../src/index.ts'
 /** How long a command waits for the budget before ready() resolves anyway. */
 export const STALL_MS = 5_000
 
-/** Counts bytes. Until it is full, it accepts one more item of any size. */
+/** A byte budget. While it is not full, one more item of any size may be added. */
 export class MemoryLimit {
   readonly #bytesMax: number
   readonly #waiters = new Set<() => void>()
@@ -33,7 +33,7 @@ export class MemoryLimit {
     for (const wake of this.#waiters) wake()
   }
 
-  /** Resolves when it is not full, or after STALL_MS on this clock. It is undefined if there is nothing to wait for. */
+  /** Resolves when the budget is no longer full, or after STALL_MS if `clock` is given. Returns undefined if it is not full now. */
   ready(clock?: Lyre['clock']): Promise<void> | undefined {
     if (!this.isFull) return undefined
     return new Promise((resolve) => {

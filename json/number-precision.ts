@@ -15,7 +15,7 @@ export function keepsDigits(literal: string): boolean {
   if (MEASUREMENT.test(literal) && number !== 0) return true
   const digits = digitsOf(literal)
   if (digits === digitsOf(String(number))) return true
-  // C prints the double 0.1 as 0.10000000000000001. An integer has to be printed again as it was written.
+  // Accept extra digits that match the double, because C prints 0.1 as 0.10000000000000001. Plain integers must round-trip exactly.
   if (Number.isInteger(number) && !/e/i.test(literal)) return false
   return digits === digitsOf(number.toPrecision(Math.min(digits.length, PRECISION_MAX)))
 }

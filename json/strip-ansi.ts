@@ -3,7 +3,7 @@
 
 /** Colours and movements of the cursor. The end may have been cut off. */
 const CONTROL = '(?:\\x1b\\[|\\x9b)[0-?]*(?:[ -/]*[@-~])?'
-/** Titles, and the targets of links. One without its end would hide the rest of the text, so it counts as a short sequence. */
+/** String sequences: window titles and link targets. An unterminated one is left to SHORT, so that it does not swallow the rest. */
 const STRING = '\\x1b[\\]PX^_][^\\x07\\x1b\\x9c\\n]*(?:\\x07|\\x1b\\\\|\\x9c)'
 const SHORT = '\\x1b[!-/]*[0-~]'
 const SEQUENCE = new RegExp(`${CONTROL}|${STRING}|${SHORT}`, 'g')

@@ -27,7 +27,7 @@ export async function awaitAnswers(
 }
 
 /**
- * Why a result may be incomplete, as in `door-1 has not answered`. Undefined if it is complete.
+ * Explains why the result of a sync may be incomplete, as in `door-1 has not answered`. Undefined if it is complete.
  * @param hasAnswered whether a missing node has answered after the wait.
  */
 export function doubtOf(

@@ -82,7 +82,7 @@ export type { Lyre }
 export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => State {
   const states = new WeakMap<object, State>()
   return (lyre) => {
-    // A wrapper of a node shares its state.
+    // Key by the node's internals, so that a wrapper object gets the same state as the node that it wraps.
     const node = internalsOf(lyre) ?? lyre
     if (!states.has(node)) states.set(node, create(lyre))
     return states.get(node) as State

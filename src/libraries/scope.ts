@@ -18,7 +18,7 @@ import { type WarningCode, type WarningOptions, Warnings } from '../node/reporti
 import type { MetricSource } from '../node/status/library-metrics.ts'
 import { StallDetector, type StallProblem } from './stall-detector.ts'
 
-/** The same time that waitForPeers() waits for start(). */
+/** How long started() waits for a stopped node to be started. waitForPeers() uses the same limit. */
 const START_WAIT_MS = 10_000
 const START_CHECK_MS = 1_000
 
@@ -32,7 +32,7 @@ export class Scope {
   readonly #warnings: Warnings
   /** Each function is wrapped in an object, so that the same one can be added twice. */
   readonly #undos = new Set<{ readonly undo: () => unknown }>()
-  /** The promises that undos have returned. */
+  /** The promises returned by asynchronous cleanup functions. undone() waits for them. */
   readonly #undoing: Promise<unknown>[] = []
   /** Undefined if the scope outlives the stops of its node. */
   readonly #stopHooks: StopHook[] | undefined
@@ -63,7 +63,7 @@ export class Scope {
     if (signal?.aborted) this.end(signal.reason)
   }
 
-  /** Aborted when the resource has to end. During run() or the hooks of beforeStop(), that happens before the scope closes. */
+  /** Aborted when the resource has to end. While run() or a beforeStop() hook is in progress, the abort comes before the scope closes. */
   get signal(): AbortSignal {
     return this.#ending.signal
   }
@@ -132,7 +132,10 @@ export class Scope {
     return () => this.#undo(entry)
   }
 
-  /** Listens to a node, before the handlers of the program, or to a channel. @returns a function that ends this earlier. */
+  /**
+   * Adds an event handler to a node or a channel until the scope closes. On a node, it runs before the program's own handlers.
+   * @returns a function that removes the handler.
+   */
   on<Events extends EventEmitter.ValidEventTypes, Type extends EventEmitter.EventNames<Events>>(
     emitter: EventEmitter<Events>,
     type: Type,
@@ -155,7 +158,7 @@ export class Scope {
     return timer
   }
 
-  /** Calls back once after this time. @returns a function that prevents it. */
+  /** Calls `callback` once after `ms`, unless the scope closes first. @returns a function that cancels the timer. */
   after(ms: number, callback: () => void): () => void {
     const cancel = this.own(
       this.lyre.clock.schedule(ms, () => {
@@ -186,7 +189,7 @@ export class Scope {
     else this.#stopHooks.push(hook)
   }
 
-  /** Takes part in other steps of a stop, until the scope closes. */
+  /** Registers a participant in the node's shutdown until the scope closes, for steps that beforeStop() does not cover. */
   joinStop(participant: StopParticipant): void {
     this.own(joinStop(this.lyre, participant))
   }
@@ -234,7 +237,7 @@ export class Scope {
     Problems.of(this.lyre)?.lose(...loss)
   }
 
-  /** The version that the status of the node shows. */
+  /** Sets the version that the node's status shows. */
   setVersion(version: string | undefined): void {
     Problems.of(this.lyre)?.setVersion(this, this.#isClosed ? undefined : version)
   }

@@ -16,7 +16,7 @@ const STUCK_MS = 30_000
 
 /** The progress of one kind of work. */
 export class StallDetector {
-  /** Called when it closes. */
+  /** Called when the detector closes. */
   onClose: () => void = () => {}
   readonly #clock: NodeClock
   readonly #warnings: Warnings
@@ -47,7 +47,7 @@ export class StallDetector {
     if (this.#waitingCount++ === 0) this.advance()
   }
 
-  /** A part of the work is done. It is cheap enough for each message. */
+  /** Records that some work has finished, which restarts the stall timer. Cheap enough to call for each message. */
   advance(): void {
     this.#movedAt = this.#clock.now()
     if (this.#isStuck) this.#warnings.end(this.#problem.code, this.#problem.subject)

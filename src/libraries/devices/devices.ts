@@ -17,9 +17,9 @@ import { type DeviceListing, type ListedDevice, listingOf } from './listing.ts'
 /** What set() changes. Fields that are left out stay as they are. */
 export interface DeviceChanges {
   readonly name?: string | undefined
-  /** All its roles. */
+  /** Replaces all roles of the device. */
   readonly roles?: readonly string[] | undefined
-  /** All names that its nodes may have without a prefix. */
+  /** Replaces the list of names that the device's nodes may use without a prefix. */
   readonly nodes?: readonly string[] | undefined
 }
 
@@ -56,7 +56,7 @@ export class Devices {
     return this.list().devices.find((one) => one.id === id) as ListedDevice
   }
 
-  /** Whether this node, or a peer, may do something. Until the list is enforced, all may that are not revoked. */
+  /** Whether this node, or `peer`, has a right for `name`. Until the list is enforced, only revoked devices are refused. */
   allows(right: Right, name: string, peer?: Peer): boolean {
     return Rights.of(this.#lyre).allows(peer ?? this.#lyre, right, name)
   }
@@ -88,7 +88,7 @@ export class Devices {
     )
   }
 
-  /** Gives a role a right. @param pattern the names for which it holds, in which `*` stands for any text. `join` needs none. */
+  /** Gives a role a right. @param pattern the names that the right applies to; `*` matches any text. The right `join` needs no pattern. */
   allow(
     role: string,
     right: Some<Right>,
@@ -110,7 +110,7 @@ export class Devices {
     return this.#change(options, (editor) => editor.disallow(role, right, pattern ?? ''))
   }
 
-  /** Locks a device out for good. It can be repeated. @param device as for set(). */
+  /** Locks a device out permanently. Revoking it again is harmless. @param device as for set(). */
   revoke(device: string, options: SpreadOptions = {}): Promise<Spread> {
     return this.#change(options, (editor) => editor.revoke(device))
   }
@@ -139,7 +139,10 @@ export class Devices {
   }
 }
 
-/** @param expected the ids of devices that are about to connect. @throws TimeoutError unless another device has saved the list, or there is none. */
+/**
+ * Waits until the changed list has reached the other devices. @param expected the ids of devices that are about to connect.
+ * @throws TimeoutError if other devices exist and none has saved the list.
+ */
 export async function confirm(
   lyre: Lyre,
   node: DeviceNode,

@@ -1,4 +1,4 @@
-// Begins the list of devices of a network, with this machine as its owner.
+// Creates a network's list of devices, with this machine as its owner.
 
 import { toHex } from '../../../protocol/base/bytes.ts'
 import { type Statement, signEntry } from '../../../protocol/devices/list-entries.ts'
@@ -31,7 +31,10 @@ export interface KeyFiles {
 export interface InitOptions extends KeyFiles {
   /** The name of this machine in the list. */
   readonly name: string
-  /** Whether the list counts from the start. Default: only if there is no network key yet, because running machines would be locked out. */
+  /**
+   * Whether the list is enforced from the start. Default: true only if there is no network key yet, because enforcing would lock out the
+   * machines that already run.
+   */
   readonly enforce?: boolean | undefined
 }
 
@@ -77,7 +80,7 @@ export async function initDevicesAt(host: Host, options: InitOptions): Promise<F
     const key = copyOfKey(networkKey ?? drawNetworkKey(ciphers), isEnforced)
     writeKeyFile(host.storage, options.networkKey, key)
   }
-  // Nodes ignore a key without a network, so the list counts only once all of it is on the disk.
+  // Write the key without its network first: nodes ignore such a key, so the list takes effect only once it is completely on disk.
   writeDeviceKey(host.storage, path, { ...pair, network: undefined }, options.networkKey)
   device.folder.write(signed.map((bytes) => list.decode(bytes)))
   writeDeviceKey(host.storage, path, { ...pair, network })

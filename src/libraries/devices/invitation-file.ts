@@ -11,18 +11,18 @@ import { checkDeviceName, checkNodes, checkRoles } from '../../node/devices/list
 import { Admitter, type OwnerKeys } from '../../node/pairing/admission-owner.ts'
 import { placeOf } from '../../node/security/key-file.ts'
 
-/** What the machines of an invitation become. */
+/** The terms of an invitation: how many machines it admits, and the names and roles that they get. */
 export interface InvitationTerms {
   /** How many machines it admits, 1 to 1,000. */
   readonly count: number
-  /** Their name, to which a number is added if it is taken. Default: the name that each machine gives. */
+  /** The device name of the admitted machines. A number is appended if it is taken. Default: the name that each machine asks for. */
   readonly as?: string | undefined
   readonly roles?: readonly string[] | undefined
-  /** The names that their nodes may have without a prefix. */
+  /** The names that nodes on the admitted machines may use without a prefix. */
   readonly nodes?: readonly string[] | undefined
 }
 
-/** The content of the file. Only the owner's copy of the terms counts. */
+/** The content of an invitation file. Only the terms in the owner's copy apply. */
 export interface Invitation extends InvitationTerms {
   readonly network: string
   /** 32 hexadecimal digits. */

@@ -26,7 +26,7 @@ import { type Invitation, readInvitation } from './invitation-file.ts'
 
 /** Options of acceptInvitation(). */
 export interface AcceptOptions extends KeyFiles, PairingNetwork {
-  /** The name that this machine would like, unless the invitation has one. */
+  /** The device name that this machine asks for. A name in the invitation takes precedence. */
   readonly name: string
   /** Whether the keys of another network may be replaced. Default: false. */
   readonly replace?: boolean | undefined
@@ -73,7 +73,7 @@ export async function acceptInvitationAt(
   return device
 }
 
-/** The device that this machine is already, so that it can accept the invitation at each boot. */
+/** Returns this machine's device if it is already admitted, so that accepting the invitation again at each boot is harmless. */
 function presentDevice(
   host: Host,
   options: AcceptOptions,
@@ -97,7 +97,7 @@ function presentDevice(
       'this machine is an owner: to admit the invited machines, leave out --join',
     )
   }
-  // Treat it as admitted, so that its programs start and repair the damaged list.
+  // Treat a device with a damaged list as admitted, so that its programs start and repair the list.
   const isRepairable = device.doubt !== undefined && invitation === undefined
   if (!(granted || isRepairable) || readKeyFile(host, networkKey) === undefined) return undefined
   return { id: device.id, name: granted?.name ?? options.name, roles: granted?.roles ?? [] }

@@ -34,7 +34,7 @@ export interface Places {
   readonly count: number
   /** Includes earlier runs, and devices that are revoked now. */
   readonly takenCount: number
-  /** The devices that took a place in this run, and have not confirmed that they saved it. They get the same place again. */
+  /** The devices that took a place in this run but have not confirmed saving their admission. If they retry, they get the same place. */
   readonly unconfirmed: readonly string[]
 }
 
@@ -95,7 +95,7 @@ class Reception {
   readonly #setting: Setting
   readonly #scope: Scope
   readonly #handlers: Pick<AdmitOptions, 'onProgress' | 'onFailure'>
-  /** The ids of devices. */
+  /** The ids of the admitted devices that have not yet confirmed saving their admission. */
   readonly #unconfirmed = new Set<string>()
 
   constructor(
@@ -136,7 +136,7 @@ class Reception {
     } catch (error) {
       if (this.#scope.isClosed) return
       if (isProved) this.#handlers.onFailure?.(error as Error)
-      // A machine that was too busy to answer waits for a new invite.
+      // The newcomer timed out but is still connected, so invite it again.
       if (error instanceof TimeoutError && lyre.peer(newcomer) !== undefined)
         void this.#serve(newcomer)
     }

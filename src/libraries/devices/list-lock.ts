@@ -6,7 +6,7 @@ import type { OwnDevice } from '../../node/devices/own-device.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { SpreadOptions } from './list-propagation.ts'
 
-/** A change holds the lock for two syncs. */
+/** How long to wait for the lock. Each change holds it for two disk syncs. */
 const WAIT_MS = 60_000
 const RETRY_MS_MAX = 200
 
@@ -24,7 +24,7 @@ export async function withListLock(
     try {
       return host.storage.folder(path).claim()
     } catch (error) {
-      // If the disk refuses the lock, the change says why it cannot be saved.
+      // Wait only if another program holds the lock. After a disk error, go on unlocked, so that saving the change reports the cause.
       return error instanceof UsageError && error.cause === undefined ? undefined : () => {}
     }
   }

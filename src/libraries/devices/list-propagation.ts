@@ -7,15 +7,15 @@ import type { Lyre } from '../../node/lyre.ts'
 import { Scope } from '../kit.ts'
 import { byName } from './listing.ts'
 
-/** Where the list has arrived, by the names of all other devices. */
+/** The names of all other devices, grouped by whether the current list has reached them. */
 export interface Spread {
-  /** They have it on their disks. */
+  /** The devices that have saved the list to disk. */
   readonly saved: readonly string[]
-  /** They obey it, but cannot save it, and forget it when they restart. */
+  /** The devices that obey the list but cannot save it, so they forget it when they restart. */
   readonly unsaved: readonly string[]
-  /** They are here, but have not confirmed it in time. */
+  /** The devices that are present but have not confirmed the list in time. */
   readonly behind: readonly string[]
-  /** No node of theirs is here. Each gets the list from the first device that it meets. */
+  /** The devices with no node present. Each gets the list from the first device that it meets. */
   readonly absent: readonly string[]
 }
 
@@ -29,8 +29,9 @@ export interface SpreadOptions {
 export const SPREAD_MS = 10_000
 
 /**
- * Asks all peers until each present device has answered.
- * @param goal `needsOne`: whether to go on until another device has saved the list, if there is any. `expected`: the ids of devices that count as present.
+ * Asks all peers whether they have saved the list, until each present device has answered.
+ * @param goal `needsOne`: whether to go on until another device has saved the list, if there is any. `expected`: the ids of devices that
+ * count as present.
  * @throws the reason of the signal.
  */
 export function awaitSpread(

@@ -10,9 +10,9 @@ export interface ListedDevice {
   readonly name: string
   /** Owners have the role `owner`. */
   readonly roles: readonly string[]
-  /** The names that its nodes may have, beside its own and those that begin with `NAME/`. */
+  /** The names that the device's nodes may use, in addition to the device's name and names that begin with `NAME/`. */
   readonly nodes: readonly string[]
-  /** Whether two owners have changed it without knowing of each other. Only what both gave it holds, until an owner merges the changes. */
+  /** Whether two owners have changed the device concurrently. It keeps only what both granted, until an owner merges the changes. */
   readonly isContested: boolean
 }
 
@@ -20,7 +20,7 @@ export interface ListedDevice {
 export interface ListedRole {
   readonly name: string
   readonly rules: readonly Rule[]
-  /** As for a device. */
+  /** Whether two owners have changed the role concurrently. It keeps only what both granted, until an owner merges the changes. */
   readonly isContested: boolean
 }
 
@@ -30,7 +30,7 @@ export interface DeviceListing {
   readonly isEnforced: boolean
   readonly devices: readonly ListedDevice[]
   readonly roles: readonly ListedRole[]
-  /** `isReplaced` is set if another key has taken its place in a pairing. */
+  /** The revoked devices. `isReplaced` is set if a pairing has replaced the device with a new key. */
   readonly revoked: readonly {
     readonly id: string
     readonly name: string

@@ -14,7 +14,7 @@ export interface LostChange {
   /** 64 hexadecimal digits. */
   readonly id: string
   readonly kind: 'grant' | 'rules' | 'revocation' | 'unknown'
-  /** The device or the role that it is about. */
+  /** The name of the device or role that the change affects. */
   readonly name: string
   /** What it does, such as `admits pi-1 with the roles door`. */
   readonly text: string
@@ -24,8 +24,9 @@ export interface LostChange {
 export type Named = Pick<Granted, 'id' | 'name'>
 
 /**
- * The present owner that has or had a name, or else the removed ones. A thief can rename owners, so the present name alone decides nothing.
- * @param own the id of this machine. @throws UsageError if there is none, or several present ones.
+ * Finds the lost owner that `word` names. Former names match too, because a thief can rename owners. If no current owner matches, returns
+ * the matching owners that were already removed.
+ * @param own the id of this machine. @throws UsageError if no owner matches, or several current ones do.
  */
 export function findLost(list: DeviceList, own: string, word: string): Named[] {
   const { devices, revoked } = list.standing
@@ -65,8 +66,8 @@ export function findLost(list: DeviceList, own: string, word: string): Named[] {
 }
 
 /**
- * An entry repeats what the earlier ones of its role or device allow. So a surviving entry may repeat what a dropped one has added. The
- * returned statements undo such additions.
+ * Returns the statements that take back what the dropped entries granted. They are needed because each entry restates all earlier grants of
+ * its role or device, so a surviving entry may still contain what a dropped one added.
  * @param after the list without the dropped entries.
  */
 export function undoingsOf(
@@ -106,7 +107,7 @@ function subjectOf(content: Statement): string {
   return content.type === 'role' ? `role ${content.name}` : ''
 }
 
-/** What an entry allows beyond those that it replaces, as strings. */
+/** The rules, roles and node names that an entry adds to the entries that it replaces, as strings. */
 function addedBy(list: DeviceList, content: Statement): string[] {
   const wordsOf = (one: Statement | undefined): string[] => {
     if (one?.type === 'role') return one.rules.map(textOf)
@@ -122,7 +123,7 @@ function textOf({ right, pattern }: Rule): string {
   return `${right} ${quoted(pattern)}`
 }
 
-/** By kind and name; of one name, the earlier ones first. */
+/** Lists the changes that `signers` have signed, sorted by kind, then by name, then oldest first. */
 export function lostChangesOf(list: DeviceList, signers: readonly string[]): LostChange[] {
   const depths = new Map<string, number>()
   const lost = [...list.entries.values()].filter(({ signer, content }) => {
@@ -174,7 +175,7 @@ function describeRules(list: DeviceList, content: RoleRules): string {
   return `lets the role ${content.name} ${marked.join(', ') || 'do nothing'}`
 }
 
-/** How many earlier entries lead to one. */
+/** The length of the chain of `replaces` links that ends at `entry`. `depths` caches the results. */
 function depthOf(list: DeviceList, entry: Entry, depths: Map<string, number>): number {
   const chain: Entry[] = []
   let earlier: Entry | undefined = entry

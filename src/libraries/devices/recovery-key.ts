@@ -12,7 +12,7 @@ const DIGITS = '0123456789ABCDEFGHJKMNPQRSTVWXYZ'
 const CHECK_BYTES = 3
 const DIGIT_COUNT = 56
 
-/** 14 groups of four characters. */
+/** Formats the key and its checksum as 14 groups of four characters. */
 export function formatRecoveryKey(ciphers: Hashing, secretKey: Uint8Array): string {
   const bytes = [...secretKey, ...checkOf(ciphers, secretKey)]
   const bits = bytes.map((octet) => octet.toString(2).padStart(8, '0')).join('')

@@ -44,7 +44,7 @@ import { parseRecoveryKey } from './recovery-key.ts'
 
 /** Options of openRecovery(). */
 export interface RecoveryOptions extends KeyFiles {
-  /** As it is on the paper. */
+  /** The recovery key as it is written on paper. */
   readonly recoveryKey: string
   /** The name of this machine, unless it is a device already. */
   readonly name: string
@@ -65,7 +65,7 @@ const REMOVAL_STEP = 1_024
 export class Recovery {
   /** The list as it was gathered. */
   readonly list: DeviceListing
-  /** The devices that were not reached. A change of a lost owner that only they have becomes void, also a revocation. */
+  /** The devices that were not reached. If only they hold a change of a lost owner, that change becomes void, even a revocation. */
   readonly absent: readonly string[]
   /** What the lost owners have signed. Later changes, which a thief may still make, are void. */
   readonly changes: readonly LostChange[]
@@ -74,7 +74,7 @@ export class Recovery {
   readonly #recovery: SigningPair
   readonly #name: string
   readonly #lost: readonly Named[]
-  /** The key that this machine has given up. */
+  /** This machine's previous device key, if it got a new one. commit() revokes it. */
   readonly #former: readonly Named[]
 
   /** Use openRecovery(). @internal */
@@ -110,7 +110,7 @@ export class Recovery {
   }
 
   /**
-   * Signs the new owners, and waits for the other devices as a change of {@link Devices} does.
+   * Signs the new set of owners, and waits for the other devices in the same way as the methods of {@link Devices}.
    * @param options `drop`: the ids of those `changes` that become void. All others stay.
    */
   async commit(
@@ -146,7 +146,7 @@ export class Recovery {
     for (const { id } of present) met.delete(id)
     list.add(entries)
     device.vouch()
-    // A device whose grant is dropped obeys the lost owner until a handshake has brought it the new list.
+    // Also wait for a new handshake with each device whose grant is dropped: it obeys the lost owner until it receives the new list.
     const { devices, revoked } = list.standing
     const unnotified = (): Granted[] =>
       present.filter(({ id }) => !(devices.has(id) || revoked.has(id) || met.has(id)))
@@ -176,7 +176,7 @@ export class Recovery {
     const stays = new Set([...(list.base?.content.kept ?? []), ...this.changes.map(({ id }) => id)])
     for (const id of drop) stays.delete(id)
     const kept = [...list.entries.values()].filter(({ id, signer, content }) => {
-      // Without its grants a lost owner is unlisted, also where it withholds its revocation.
+      // Leave out the lost owners' grants, so that they are unlisted even on a device that never receives their revocation.
       if (content.type === 'base' || (content.type === 'grant' && lost.includes(content.device)))
         return false
       return stays.has(id) || !lost.includes(signer)
@@ -273,7 +273,7 @@ export async function openRecoveryAt(
   return gatherAs(new OwnDevice(host, path, key, network))
 }
 
-/** Each handshake brings the list of a device, also if the list then refuses this machine. */
+/** Collects the list from the other devices. Each handshake delivers a device's copy, even if that device then refuses this machine. */
 async function gather(
   lyre: Lyre,
   gatherMs: number,
@@ -281,7 +281,7 @@ async function gather(
 ): Promise<void> {
   const node = deviceNodeOf(lyre) as DeviceNode
   const { list } = node.gate.device
-  // A revoked device may be needed too, because a thief can have revoked all.
+  // Wait for revoked devices too, because a thief may have revoked every device.
   const isComplete = (): boolean =>
     list.base !== undefined &&
     unmetOf(node).length === 0 &&

@@ -5,7 +5,7 @@ import type { Message } from '@automerge/automerge-repo'
 import type { Synced } from '../../../protocol/peers/member-sync.ts'
 import { doubtOf, type Lyre } from '../kit.ts'
 
-/** How long a repo waits at least for a document, so that a program that starts at the same time can bring it. */
+/** The minimum time that a repo searches for a document, so that a program that starts at the same time can still supply it. */
 export const SEARCH_MS = 3_000
 
 interface Search {
@@ -79,7 +79,7 @@ export class Searches {
   }
 }
 
-/** Says which nodes may have the documents that a repo calls unavailable. */
+/** Warns that find() may wrongly report a document as unavailable, if some nodes have not answered. */
 export function warnOfSilent(lyre: Lyre, synced: Synced | undefined): void {
   const doubt = synced && doubtOf(synced)
   if (doubt === undefined) return
@@ -94,7 +94,7 @@ function dropHeld({ held }: Search, peerId: string): void {
   held.delete(`doc-unavailable ${peerId}`)
 }
 
-/** Whether the sender has the document. The second byte of a sync message begins the number of its heads. */
+/** Whether the sender has the document, which means a head count above 0. That count starts at the second byte of a sync message. */
 function hasHeads({ type, data }: Message): boolean {
   return type === 'sync' && (data?.[1] ?? 0) > 0
 }

@@ -37,7 +37,7 @@ const TYPES_WITH_DATA: readonly unknown[] = ['sync', 'request', 'ephemeral']
 const HEAD_BYTES_MAX = 65_536
 /** A Repo collects changes for 100 ms before it sends them. */
 const QUIET_MS = 120
-/** A new document takes three messages to a peer. A repo that goes on after that must not hold up stop(). */
+/** The most rounds of QUIET_MS that stop() waits for the repo to finish sending. Syncing a new document takes three messages. */
 const ROUNDS_MAX = 4
 
 /**
@@ -56,7 +56,7 @@ export class LyreNetworkAdapter
   #channel: DocumentChannel | undefined
   readonly #repos = new Map<Uuid, PeerId>()
   readonly #uuids = new Map<PeerId, Uuid>()
-  /** Peers that arrived before the Repo called connect(). Nothing else comes from them until we arrive there, too. */
+  /** The `arrive` messages received before the Repo called connect(). Their senders send nothing else until they get our `arrive`. */
   readonly #early = new Map<Uuid, Head>()
   readonly #searches: Searches
   /** How many messages about changes the repo has sent. */
@@ -74,9 +74,9 @@ export class LyreNetworkAdapter
     }
   })
   readonly #readyTimer: ResettableTimer
-  /** The wait for all repos that is under way. Searches share it. */
+  /** The running wait for all peers' repos to arrive. Concurrent searches share it. */
   #meeting: Promise<Synced | undefined> | undefined
-  /** The wait that began with connect(). */
+  /** The wait for all peers' repos that connect() started. */
   #firstMeeting: Promise<Synced | undefined> | undefined
 
   /**
@@ -93,7 +93,7 @@ export class LyreNetworkAdapter
       () => this.#meet(),
       (message) => this.emit('message', message),
     )
-    // Not in connect(): a Repo ignores errors there.
+    // Open the channel here and not in connect(), because a Repo ignores errors thrown by connect().
     this.#channel = this.#open()
   }
 
@@ -162,14 +162,14 @@ export class LyreNetworkAdapter
     return this.#meeting
   }
 
-  /** No repo has arrived, so the Repo may call documents unavailable once all nodes have answered. */
+  /** Becomes ready without any peer repo, once all nodes have answered. The Repo may then report documents as unavailable. */
   async #giveUp(): Promise<void> {
     const synced = await ((await this.#firstMeeting) ?? this.#meet())
     if (!this.#isReady) warnOfSilent(this.#lyre, synced)
     this.#becomeReady()
   }
 
-  /** Waits until the repo has sent its last changes. It cannot be asked whether it has any. */
+  /** Waits until the repo stops sending changes. A Repo has no API that tells whether changes are pending. */
   async #waitForRepo(signal: AbortSignal): Promise<void> {
     for (let round = 0; round < ROUNDS_MAX && this.#repos.size > 0 && !signal.aborted; round++) {
       const count = this.#syncCount
@@ -203,7 +203,7 @@ export class LyreNetworkAdapter
       if (!this.#isConnected) this.#early.set(uuid, message)
       else if (known === undefined) this.#arrive(uuid, message)
     } else if (known !== undefined && message.targetId === this.peerId) {
-      // Repos pass on ephemeral messages of others.
+      // Only ephemeral messages may name another sender, because repos relay those.
       if (message.type !== 'ephemeral' && message.senderId !== known) return
       if (data.length === 0 && TYPES_WITH_DATA.includes(message.type)) return
       if (message.type === 'ephemeral' && !this.#channel?.admits(uuid, costOfCbor(data))) return
@@ -215,7 +215,7 @@ export class LyreNetworkAdapter
     if (!isId(senderId) || senderId === this.peerId || !isObject(peerMetadata)) return
     if ('storageId' in peerMetadata && !isId(peerMetadata.storageId)) return
     const peerId = senderId as PeerId
-    // A program that crashed and runs again may have the same id, before its former node has exited.
+    // A program that restarts after a crash may reuse its repo id before its old node has exited, so drop the old node.
     const former = this.#uuids.get(peerId)
     if (former !== undefined) this.#exit(former)
     this.#repos.set(uuid, peerId)

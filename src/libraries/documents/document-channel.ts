@@ -1,9 +1,9 @@
-// Messages of any size between the peers that share the same documents. A large one goes in parts, so that it fits the limits of a
-// small machine, and waits while its receiver reads slowly, so that the receiver is not dropped. Messages that wait are still sent
-// after close(), and before the node stops.
+// Sends messages of any size between peers that share the same documents. A large message is split to fit the limits of small machines, and
+// is queued while its receiver reads slowly, so that the receiver is not dropped. Queued messages are still sent after close(), and before
+// the node stops.
 //
-// A message of one frame is a part of at least 16 KiB, and others follow. One of two frames is the end: a head and the last part.
-// One of three empty frames comes first. What arrives before it was meant for a channel that this node has closed and opened again.
+// Wire format: one frame is a part of at least 16 KiB, and more parts follow. Two frames are the head and the last part. Three empty frames
+// open the exchange; anything before them was meant for an earlier channel that this node has since closed.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { concatenate, NO_BYTES } from '../../../protocol/base/bytes.ts'
@@ -40,8 +40,8 @@ const PART_BYTES = 16_384
 /** Space reserved for the head of a message. */
 const HEAD_BYTES = 1_024
 /**
- * The bytes of all messages that are being put together, and of those that wait for one peer behind the first. Yjs and Automerge cannot
- * work with documents of this size.
+ * Limits the total size of the messages being reassembled, and also each peer's send queue, not counting its first message. Yjs and
+ * Automerge cannot work with documents of this size.
  */
 const BODY_BYTES_MAX = 268_435_456
 const BEGINNING = [NO_BYTES, NO_BYTES, NO_BYTES]
@@ -56,11 +56,11 @@ interface WaitingMessage {
 interface Traffic {
   outbox: Queue<WaitingMessage>
   outboxBytes: number
-  /** Whether the first message has arrived. */
+  /** Whether the peer's opening message (BEGINNING) has arrived. */
   hasBegun: boolean
-  /** Whether the outbox overflowed. Nothing passes until the peer has exited. */
+  /** Whether the outbox overflowed. If so, nothing is sent to or accepted from the peer until it exits. */
   isCut: boolean
-  /** Undefined while the parts of a message are dropped. */
+  /** The parts of the incoming message so far. Undefined while that message is being discarded. */
   parts: Uint8Array[] | undefined
   partsBytes: number
 }
@@ -151,7 +151,7 @@ export class DocumentChannel {
     return true
   }
 
-  /** Resolves when the node has taken all messages that wait, or their peers have exited. */
+  /** Resolves when all queued messages have been handed to the node, or their peers have exited. */
   sent(): Promise<void> {
     return this.#slowPeers.allFree()
   }
@@ -230,7 +230,7 @@ export class DocumentChannel {
   }
 
   #readPart(traffic: Traffic, part: Uint8Array): void {
-    // Many small parts would take more memory than their bytes.
+    // Discard a message with an undersized part, because many small parts would use far more memory than their byte count.
     if (part.length < PART_BYTES) this.#takeParts(traffic)
     if (traffic.parts === undefined) return
     traffic.parts.push(part)

@@ -5,10 +5,10 @@
 
 import { JSON_DEPTH_MAX, measureJson } from '../../../protocol/base/json-size.ts'
 
-/** Bytes of heap, about, in Node.js 20. A key can cost a hidden class. */
+/** The approximate heap bytes of each kind of item, in Node.js 20. A key is expensive because it can create a hidden class. */
 const COSTS = { value: 64, key: 128, item: 256, type: 768, document: 4_096, client: 1_024 } as const
 
-/** A message may take this many bytes of heap for each of `limits.jsonBytesMax`. */
+/** A parsed message may use this many times `limits.jsonBytesMax` of heap. */
 export const COST_PER_JSON_BYTE = 8
 
 /** The kinds of the structs in an update of Yjs. */
@@ -32,7 +32,7 @@ const TYPE_MAX = 6
 
 /** The tags of values in the encoding of lib0. */
 const TAGS = { binary: 116, array: 117, object: 118, text: 119, integer: 125 } as const
-/** The bytes after each other tag: booleans, numbers, null and undefined. */
+/** The payload size in bytes for each fixed-size lib0 tag: booleans, numbers, null and undefined. */
 const FIXED_BYTES: Readonly<Record<number, number>> = {
   120: 0,
   121: 0,
@@ -83,7 +83,7 @@ class Walk {
     return length
   }
 
-  /** @returns where it begins. */
+  /** Skips a string and adds its cost. @returns the offset of its first byte. */
   text(bytes = this.integer()): number {
     const at = this.#at
     this.skip(bytes)
@@ -102,7 +102,7 @@ class Walk {
     this.cost += depth > JSON_DEPTH_MAX ? Number.POSITIVE_INFINITY : (1 + values) * COSTS.value
   }
 
-  /** A number that is the same for equal texts, and seldom for others. */
+  /** Reads a string and returns its hash. */
   textHash(): number {
     let hash = 0
     for (let at = this.text(); at < this.#at; at++) {
@@ -135,7 +135,7 @@ function costOf(message: Uint8Array, read: (walk: Walk) => void): number | undef
   }
 }
 
-/** The cost of an update of Yjs in bytes. Undefined if it is none. */
+/** The estimated heap bytes of a parsed Yjs update. Undefined if it is malformed. */
 export function costOfUpdate(update: Uint8Array): number | undefined {
   return costOf(update, (walk) => {
     const roots = new Set<number>()
@@ -162,7 +162,7 @@ function skipId(walk: Walk): void {
   walk.integer()
 }
 
-/** Only so many names of top-level types are remembered. Others count each time. */
+/** How many names of top-level types are remembered, so that each is charged only once. Further names are charged at each use. */
 const ROOTS_MAX = 65_536
 
 function readStruct(walk: Walk, roots: Set<number>): void {
@@ -243,7 +243,7 @@ function readAny(walk: Walk, depth: number): void {
   } else walk.skip(FIXED_BYTES[tag] ?? Number.POSITIVE_INFINITY)
 }
 
-/** The cost of a state vector of Yjs in bytes. Undefined if it is none. */
+/** The estimated heap bytes of a parsed Yjs state vector. Undefined if it is malformed. */
 export function costOfStateVector(stateVector: Uint8Array): number | undefined {
   return costOf(stateVector, (walk) => {
     for (let clients = walk.integer(); clients > 0; clients--) {
@@ -254,8 +254,8 @@ export function costOfStateVector(stateVector: Uint8Array): number | undefined {
 }
 
 /**
- * The cost of an update of the awareness of Yjs in bytes. Undefined if it is none.
- * @param each is called with the cost of the state of each client, until the sum exceeds `costMax`.
+ * The estimated heap bytes of a parsed Yjs awareness update. Undefined if it is malformed.
+ * @param each is called with the cost of each client's state, until the sum exceeds `costMax`.
  */
 export function costOfAwareness(
   update: Uint8Array,
@@ -278,7 +278,7 @@ export function costOfAwareness(
 const MAJORS = { binary: 2, text: 3, array: 4, map: 5, tag: 6 } as const
 const [ONE_BYTE, EIGHT_BYTES] = [24, 27]
 
-/** The cost of a value in CBOR in bytes. Undefined if it is none, or if it has indefinite lengths, which Automerge does not write. */
+/** The estimated heap cost of a parsed CBOR value. Undefined if it is malformed or has indefinite lengths, which Automerge never writes. */
 export function costOfCbor(cbor: Uint8Array): number | undefined {
   return costOf(cbor, (walk) => readCbor(walk, 0))
 }

@@ -11,7 +11,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { DocumentChannel } from './document-channel.ts'
 import { costOfAwareness } from './memory-cost.ts'
 
-/** The states of one member may take this share of a message's memory limit. It is small because they are kept, for many members. */
+/** The fraction of a message's memory limit that one member's states may use. Small, because the states of every member stay in memory. */
 const MEMBER_SHARE = 1 / 32
 
 /** The Yjs clients in an event of an awareness. */
@@ -73,7 +73,7 @@ export class SharedAwareness {
     this.#members.delete(uuid)
     const gone = clients.filter((client) => !this.#relayed.has(client) && !this.#isOfMember(client))
     removeAwarenessStates(this.#awareness, gone, this.#origin)
-    // Otherwise their states would be ignored when they are back, because they are no newer.
+    // Forget the clocks of these clients. Otherwise Yjs would ignore their states as not newer when they reconnect.
     for (const client of gone) this.#awareness.meta.delete(client)
   }
 
@@ -88,7 +88,8 @@ export class SharedAwareness {
       for (const client of [...added, ...updated]) {
         if (client !== clientID && !this.#isOfMember(client)) this.#relayed.add(client)
       }
-      // A provider that loses its connection removes the states of members too. Other members must keep those.
+      // Forward only changes of our own and relayed clients: a provider that disconnects also removes members' states, which others must
+      // keep.
       const isOurs = (client: number) => client === clientID || this.#relayed.has(client)
       ours = [...added, ...updated, ...removed].filter(isOurs)
     }
@@ -105,7 +106,7 @@ export class SharedAwareness {
 function isReadable(update: Uint8Array): boolean {
   try {
     modifyAwarenessUpdate(update, (state) => {
-      // Editors read the fields of each state.
+      // Reject primitive states, because editors read fields from each state.
       if (typeof state !== 'object') throw new TypeError('a state is an object or null')
       return null
     })

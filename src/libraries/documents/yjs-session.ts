@@ -34,39 +34,39 @@ type MessageKind = keyof typeof MESSAGE_KINDS
 
 /** How many members are asked at a time: one that does not answer must not keep a newcomer waiting. */
 const QUESTIONS_MAX = 2
-/** The time from a change to its summary. Each member sends one to each other, so they have to be rare. */
+/** The delay from a change to the summary that announces it. Long, because every member sends a summary to every other member. */
 const SUMMARY_MS = 10_000
 /** The state vector of an empty document. */
 const NOTHING = Uint8Array.of(0)
 
-/** Why a member is asked. If another member is gone, others may also lack what the answer contains. */
+/** Why we ask a member for its document. `compare`: another member has left, so we relay the answer to members that may lack it. */
 type Reason = 'sync' | 'compare'
 
 interface Member {
-  /** Set if it should be asked for its document. */
+  /** Set if we still have to ask this member for its document. */
   next?: Reason | undefined
-  /** Set until it has answered. */
+  /** Set while our question to this member is unanswered. */
   asked?: Reason | undefined
   hasSpoken: boolean
   hasAnswered: boolean
-  /** Whether an update from it was refused. Its answer to a summary would be refused too, again and again. */
+  /** Whether we refused an update from this member. We then ignore its summaries, because each would fetch the same refused update. */
   isRefused: boolean
-  /** Whether messages to it were left out because it reads slowly. */
+  /** Whether we skipped messages to this member because it reads slowly. */
   isBehind: boolean
-  /** The state vector from which it lacks our changes. Undefined if all of them were sent. */
+  /** The state vector from which this member lacks our changes. Undefined if all changes were sent. */
   lacksFrom: Uint8Array | undefined
-  /** Whether its question waits until it has read the messages before the answer. */
+  /** Whether we owe this member an answer. The answer is delayed until the member has read our earlier messages. */
   isAsking: boolean
 }
 
-/** What a session shares. It is also the origin of the changes that members make. */
+/** The document that a session shares. This object is also the Yjs transaction origin of changes received from members. */
 export interface SharedDocument {
   readonly roomname: string
   readonly doc: Doc
   readonly awareness: Awareness
 }
 
-/** One node among the members of a document. */
+/** Syncs one Yjs document between this node and the other members. */
 export class YjsSession {
   readonly #lyre: Lyre
   readonly #shared: SharedDocument
@@ -168,8 +168,8 @@ export class YjsSession {
   }
 
   /**
-   * A member that is gone may have sent its last changes to some members only. Therefore each member compares its document with
-   * that of its neighbour in a ring. At least one neighbour of those that have the changes lacks them, and passes them on.
+   * Compares documents with the next member in uuid order, because a member that left may have sent its last changes to some members only.
+   * All members do this in a ring, so at least one that lacks the changes receives them, and relays them to the rest.
    */
   #compare(): void {
     const uuids = [...this.#members.keys()].sort()
@@ -186,7 +186,7 @@ export class YjsSession {
     try {
       this.#handle(uuid, member, head[0], body)
     } finally {
-      // Also after an error of the application.
+      // Send the next questions even if an observer of the application has thrown.
       this.#ask()
       if (!member.hasSpoken) {
         member.hasSpoken = true
@@ -260,7 +260,7 @@ export class YjsSession {
     }
   }
 
-  /** Only one answer waits for a member, however often it asks. */
+  /** Answers a member's question unless its send queue is busy, so that repeated questions never queue more than one answer. */
   #answer(uuid: Uuid, member: Member): void {
     if (!member.isAsking || this.#channel.isBusy(uuid)) return
     this.#sendDocument(uuid, member)
@@ -274,14 +274,14 @@ export class YjsSession {
     this.#send(uuid, isAsking ? 'document' : 'change', update)
   }
 
-  /** Sends members what they lack without waiting for their questions, because this node leaves. @returns whether any lacked something. */
+  /** Before this node leaves, sends each member the changes that it lacks, unasked. @returns whether any member lacked changes. */
   #sendLacking(): boolean {
     const lacking = [...this.#members].filter(([, { lacksFrom }]) => lacksFrom !== undefined)
     for (const [uuid, member] of lacking) this.#sendDocument(uuid, member)
     return lacking.length > 0
   }
 
-  /** The peer reads again. */
+  /** Called when a slow member's send queue has drained. Sends what was delayed, and tells the member if it missed changes. */
   #catchUp(uuid: Uuid): void {
     const member = this.#members.get(uuid)
     if (member === undefined) return
@@ -297,7 +297,7 @@ export class YjsSession {
     this.#channel.send(uuid, Uint8Array.of(MESSAGE_KINDS[kind]), body)
   }
 
-  /** Sends something to all members. @returns those that read slowly. They catch up later. */
+  /** Sends a message to all members. @returns the members that were skipped because they read slowly. They catch up later. */
   #sendAll(kind: MessageKind, body: Uint8Array): Member[] {
     const head = Uint8Array.of(MESSAGE_KINDS[kind])
     const slow: Member[] = []

@@ -14,7 +14,10 @@ export function summarize(doc: Doc): Uint8Array {
   return new Uint8Array(view.buffer)
 }
 
-/** Whether a summary shows changes that a document lacks. A smaller document may have some too, but shows them once it has caught up. */
+/**
+ * Whether a peer's summary shows changes that `doc` lacks. If the peer's document is smaller, its changes are detected only after it has
+ * caught up.
+ */
 export function isAhead(summary: Uint8Array, doc: Doc): boolean {
   if (summary.length < SUMMARY_BYTES) return false
   const view = new DataView(summary.buffer, summary.byteOffset, SUMMARY_BYTES)

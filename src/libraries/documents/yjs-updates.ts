@@ -4,7 +4,7 @@
 import { applyUpdate, ContentType, type Doc, type GC, Item, type Transaction } from 'yjs'
 import { JSON_DEPTH_MAX } from '../../../protocol/base/json-size.ts'
 
-/** The cost of the updates that may wait: about a thousand edits, which Yjs merges in a millisecond. */
+/** The memory budget for buffered out-of-order updates: about a thousand edits, which Yjs merges in a millisecond. */
 const EARLY_COST_MAX = 1_048_576
 
 /** `early`: some of the update was left out, because it builds on changes that have not arrived. */

@@ -176,9 +176,9 @@ export function shareYjs(
 
 function createAwareness(doc: Doc): Awareness {
   const awareness = new Awareness(doc)
-  // Set the state again, because others ignore its very first version.
+  // Set the state again to advance its clock, because peers ignore the very first version of a state.
   awareness.setLocalState(awareness.getLocalState())
-  // Its timer renews the state of this node. A stopped node must not keep the process alive.
+  // Unref the timer that renews our awareness state, so that it does not keep the process alive after the node stops.
   const timer = awareness._checkInterval as { unref?(): void }
   timer.unref?.()
   return awareness

@@ -20,12 +20,12 @@ interface ActiveTerm {
   readonly ending: AbortController
   readonly listeners: Set<(lease: Lease) => void>
   endsAt: number
-  /** When the process was last seen running with the lease. */
+  /** The last time at which this process was seen running while it held the lease. */
   activeAt: number
   isLost: boolean
 }
 
-/** The roles whose work has outlasted the stop of its node, each with the calls that wait for its end. */
+/** For each role whose work is still running after its node stopped: the callbacks that wait for that work to end. */
 const overdueOf = perNode(() => new Map<string, Set<() => void>>())
 
 /** One call of whileLeader(). */
@@ -41,11 +41,11 @@ export class Campaign implements RoleContender {
   #activeTerm: ActiveTerm | undefined
   /** Ends the wait for a term. */
   #wake: (() => void) | undefined
-  /** The term that peers know of. */
+  /** The value of `leads` that was last published to peers. */
   #published = 0
   #isDraining = false
 
-  /** @param scope of the call. Work that outlasts it no longer leads. */
+  /** @param scope the scope of the whileLeader() call. Work that is still running after it closes is no longer the leader. */
   constructor(scope: Scope, role: Role) {
     const [{ lyre }, { config }] = [scope, role]
     const [random, now] = [() => lyre.random(), lyre.clock.uptime()]
@@ -63,7 +63,7 @@ export class Campaign implements RoleContender {
         : new MajorityContender(config, random, now)
   }
 
-  /** The term that it holds, or 0. */
+  /** The term in which this node leads, or 0. */
   get leads(): number {
     return this.#machine.lease?.term ?? 0
   }

@@ -4,7 +4,10 @@
 import type { ElectionConfig } from '../../../protocol/leaders/leaders.ts'
 import { type Lyre, quoted, Rights, type Scope } from '../kit.ts'
 
-/** The voter that a node is meant to be. Its name differs from that if the list of devices does not give it to the machine. */
+/**
+ * The name in `voters` that this node was meant to have. The node's actual name differs if the list of devices does not allow that name on
+ * this machine.
+ */
 export function intendedVoterOf(lyre: Lyre, voters: readonly string[]): string | undefined {
   if (voters.includes(lyre.name)) return lyre.name
   return voters.find((voter) => Rights.of(lyre).nameOf(lyre, voter) === lyre.name)

@@ -4,7 +4,7 @@
 import { type Lyre, type ResettableTimer, Scope, TimeoutError } from '../kit.ts'
 import { VoteFiles } from './vote-files.ts'
 
-/** The folder in the state folder. */
+/** The subfolder of the state folder that holds the fences. */
 const FOLDER = 'fences'
 /** A worn SD card needs seconds for one sync. */
 const DISK_MS = 30_000
@@ -13,13 +13,13 @@ const RETRY_MS = 5_000
 /** What the store reports to its fence. */
 export interface StoredFence {
   readonly role: string
-  /** The files have this term. The disk may still refuse writes. */
+  /** Called with the term that was read from the files. Writing to the disk may still fail. */
   read(term: number, isLost: boolean): void
-  /** The disk works, and has this term. */
+  /** Called when a write has succeeded, with the term that is now on disk. */
   saved(term: number): void
 }
 
-/** The files of one fence, until its node stops. Another node may change them after that. */
+/** Reads and writes the files of one fence. It closes when its node stops, because another node may then change the files. */
 export class FenceStore {
   readonly #scope: Scope
   readonly #fence: StoredFence
@@ -30,9 +30,9 @@ export class FenceStore {
   #wanted = 0
   #isRead = false
   #failure: Error | undefined
-  /** The write attempt in progress. It rejects if the disk hangs, and stays until the disk has answered. */
+  /** The write attempt in progress. It rejects if the disk hangs, but stays set until the disk operation completes. */
   #try: Promise<void> | undefined
-  /** Resolves when the disk has answered the last try. */
+  /** Resolves when the disk operations of the last write attempt have completed. */
   #answered: Promise<void>
 
   /** @param previous the store of the same fence before the last stop, which may still be writing. */

@@ -22,7 +22,7 @@ import { memberTableOf } from './member-table.ts'
 import { checkRole } from './options.ts'
 import type { FenceOptions } from './types.ts'
 
-/** The range of the wait for the leader of a new term. */
+/** The bounds on how long fence() waits for some node to claim a new term. */
 const CLAIM_MS = { min: 2_000, max: 30_000 } as const
 
 const fencesOf = perNode(() => new Map<string, Fence>())
@@ -91,11 +91,11 @@ class Fence {
   readonly #scope: Scope
   readonly #role: string
   #store: FenceStore | undefined
-  /** Lower terms are refused. */
+  /** The highest known term. Commands from lower terms are refused. */
   #highest = 0
-  /** The highest term that has passed, or is on a disk that works. */
+  /** The highest term that fence() has let through, or that was saved successfully. */
   #accepted = 0
-  /** Whether no file was whole when they were last read. */
+  /** Whether the last read found only damaged files. */
   #isLost = false
   /** Whether fence() was called. */
   #isUsed = false
@@ -106,7 +106,7 @@ class Fence {
     this.#role = role
   }
 
-  /** @returns a function that ends this. */
+  /** Calls open() at each start of the node. @returns a function that stops doing so. */
   openAtEachStart(): () => void {
     return this.#scope.on(this.#lyre, 'start', () => this.open())
   }
@@ -124,7 +124,7 @@ class Fence {
     this.#checkStarted()
     const store = this.#currentStore()
     if (!store.isRead) await this.#save(store, 0, mayWarn)
-    // Without this, a mistyped term would lock out all leaders for good.
+    // Refuse a new term that no node claims. Otherwise a mistyped term would lock out all leaders for good.
     if (this.#isNew(term) && !(await this.#isClaimed(term)) && this.#isNew(term)) {
       this.#checkStarted(store)
       throw new TermError(`no node leads ${this.#role} in term ${term}`)
@@ -139,7 +139,7 @@ class Fence {
     }
   }
 
-  /** A call that may warn does not wait for a disk that has failed. @returns that failure. */
+  /** Saves a term. With `mayWarn`, it does not wait for a disk that has already failed, and returns the error instead of throwing it. */
   async #save(store: FenceStore, term: number, mayWarn: boolean): Promise<Error | undefined> {
     this.#checkStarted(store)
     store.want(term)
@@ -212,7 +212,7 @@ class Fence {
     this.#scope.raise('vote-unsaved', text, { subject: this.#role, topic: 'disk', quietMs: NEVER })
   }
 
-  /** A term that was only read from a failing disk is new too, because later ones may have passed unsaved. */
+  /** Whether a term still has to be verified. That includes a term read from a failing disk, because later terms may have gone unsaved. */
   #isNew(term: number): boolean {
     return term >= this.#highest && term > this.#accepted
   }

@@ -24,7 +24,7 @@ export const memberTableOf = perNode((lyre) => new MemberTable(lyre))
 /** A member status, with the highest term that this node knows of. */
 type OwnStatus = MemberStatus & { readonly term: number }
 
-/** A term in the value of a node. */
+/** A term that a node has published, with that node's name. */
 export interface NamedTerm {
   readonly name: string
   readonly term: number
@@ -81,7 +81,7 @@ export class MemberTable {
     }
   }
 
-  /** The terms of a role that members and fences name, from the lowest to the highest. */
+  /** The terms that members and fences have published for a role, in ascending order. */
   terms(role: string): NamedTerm[] {
     return this.#peerValuesOf(role, this.#valueOf(role, this.#own.get(role)))
       .map(({ peer, value }) => ({ name: peer.name, term: termIn(value) }))
@@ -96,7 +96,7 @@ export class MemberTable {
     return [...new Set([...roles, ...this.#own.keys()])].sort()
   }
 
-  /** The members of a role with this node, sorted by name. Silent peers are left out, because they may be without power. */
+  /** The members of a role, including this node, sorted by name. Silent peers are left out, because they may have lost power. */
   members(role: string): Member[] {
     return this.#peerValuesOf(role, this.#own.get(role))
       .filter(({ peer }) => this.#lyre.peer(peer.uuid)?.state !== 'silent')

@@ -7,7 +7,7 @@ import type { Census, Member } from '../../../protocol/leaders/members.ts'
 import type { Scope } from '../kit.ts'
 import type { NamedTerm } from './member-table.ts'
 
-/** Voters wait one lease after their start, and an election waits two for their disks. */
+/** How many leases a role may normally lack a leader: voters wait one after starting, and an election waits two for their disks. */
 const PATIENCE_LEASES = 3
 /** Nodes need some time to meet, however short the lease is. */
 const MEETING_MS = 10_000
@@ -15,11 +15,11 @@ const MEETING_MS = 10_000
 /** The possible reasons why a role has no leader, as this node sees them. */
 export interface Obstacles {
   readonly outlook: Outlook
-  /** A term that is too far above the known one. */
+  /** A term that some node has published, and that is ignored because it is too far above the known term. */
   readonly ignored: NamedTerm | undefined
   /** Whether the work of a lost term still runs on this node. */
   readonly isOverdue: boolean
-  /** The longer lease from before the start, while the voter of this node waits for it. */
+  /** Set while this node's voter waits out a longer lease from before its restart: the length of that lease. */
   readonly awaitedLeaseMs: number | undefined
 }
 
@@ -29,7 +29,7 @@ export class Vacancy {
   readonly #role: string
   readonly #config: ElectionConfig
   #members: readonly Member[] = []
-  /** Undefined unless the role waits for a leader. It sums the check intervals, so time in a paused process does not count. */
+  /** How long the role has been waiting for a leader, or undefined. A sum of check intervals, so time in a paused process is excluded. */
   #waitedMs: number | undefined
 
   constructor(scope: Scope, role: string, config: ElectionConfig) {

@@ -1,5 +1,5 @@
-// The part of a started node in one role: its channel, its voter, its published status and its metrics. The calls of whileLeader() and
-// vote() for a role share it.
+// A started node's participation in one role: its channel, voter, published status and metrics. All whileLeader() and vote() calls for the
+// role share it.
 // Spec: leaders.md.
 
 import { NO_BYTES, type Uuid } from '../../../protocol/base/bytes.ts'
@@ -40,7 +40,7 @@ const CHECK_MS = 3_000
 
 /** What a role needs of its call of whileLeader(). */
 export interface RoleContender {
-  /** The term that it holds, or 0. */
+  /** The term in which this node leads, or 0. */
   readonly leads: number
   readonly termCount: number
   /** Whether the work of a lost term still runs. */
@@ -50,14 +50,14 @@ export interface RoleContender {
   handleOutlook(): void
 }
 
-/** By name. A closed role stays until its voter no longer writes. */
+/** A node's roles by name. A closed role stays in the map until its voter has finished writing to disk. */
 const rolesOf = perNode(() => new Map<string, Role>())
 
 /** One role of one node. */
 export class Role {
   readonly name: string
   readonly config: ElectionConfig
-  /** Closes with the last user. */
+  /** Closes when the last whileLeader() or vote() call leaves the role. */
   readonly #scope: Scope
   readonly #memberTable: MemberTable
   readonly #channel: Channel
@@ -66,14 +66,14 @@ export class Role {
   readonly #after: Promise<void> | undefined
   readonly #outlookTracker: OutlookTracker
   readonly #vacancy: Vacancy
-  /** Kept even if the node loses the right to vote, so that its last promise still holds. */
+  /** This node's voter. Kept even if the node loses the right to vote, so that its last promise to a leader still holds. */
   #voting: Voting | undefined
   #census: Census
   /** The term in its published status. */
   #publishedTerm = 0
   #contender: RoleContender | undefined
   #userCount = 0
-  /** The user that linger() has added. */
+  /** The scope with which linger() keeps the role open. */
   #lingering: Scope | undefined
 
   /**
@@ -146,11 +146,11 @@ export class Role {
   /** The current constraints on this node's contender. */
   get outlook(): Outlook {
     const outlook = this.#outlookTracker.outlookAt(this.#scope.lyre.clock.uptime())
-    // A missing right has the effect of a rival: it ends the lease, and bars new terms.
+    // Treat a missing right to lead like a rival leader: it ends the lease and bars new terms.
     return this.#eligibility.mayLead ? outlook : { ...outlook, isBarred: true, hasRival: true }
   }
 
-  /** Passes the messages of the role to a contender. @returns a function that ends this. @throws UsageError if it has one. */
+  /** Routes the role's messages to a contender. @returns a function that detaches it. @throws UsageError if one is already attached. */
   attach(contender: RoleContender): () => void {
     if (this.#contender !== undefined) {
       throw new UsageError(`this node already contends for ${this.name}`)
@@ -188,7 +188,7 @@ export class Role {
     this.#memberTable.publish(this.name, { ...this.config, votes, contends, leads, term })
   }
 
-  /** A voter goes on voting after its own work, because the others may need it: until `signal` is aborted or the node stops. */
+  /** Keeps this node voting after its own work has ended, until `signal` is aborted or the node stops. Other nodes may need its vote. */
   linger(signal: AbortSignal | undefined): void {
     if (this.#voting === undefined || this.#scope.lyre.state !== 'started') return
     this.#lingering?.close()
@@ -235,7 +235,7 @@ export class Role {
     const { doubled } = this.#census
     const isAnswer = ['state', 'grant', 'refuse'].includes(message.type)
     const { term, isBarred } = this.outlook
-    // A contender that has just started may not have met the nodes with another election configuration yet.
+    // Do not vote while elections are barred here: a new contender may not yet have met the nodes whose election configuration differs.
     const isPremature = isBarred && (message.type === 'probe' || message.type === 'ask')
     const mayAnswer = this.#eligibility.mayVote && !doubled.includes(this.#scope.lyre.name)
     if ((mayAnswer && !isPremature) || message.type === 'release') {

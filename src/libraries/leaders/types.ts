@@ -4,7 +4,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 
 /** The options of vote(). All nodes of a role need the same `voters` and `leaseMs`. */
 export interface VoteOptions {
-  /** The names of one to seven nodes. A leader needs more than half of them. */
+  /** The names of the voting nodes, one to seven. A leader needs the votes of more than half of them. */
   readonly voters: readonly string[]
   /** How long a voter backs a leader that it no longer hears, from 1,000 to 3,600,000. Default: 5,000. */
   readonly leaseMs?: number | undefined
@@ -14,21 +14,21 @@ export interface VoteOptions {
 
 /** The options of whileLeader(). */
 export interface LeaderOptions extends Omit<VoteOptions, 'voters'> {
-  /** The names of one to seven nodes; or `'none'`, which gives each side of a partition a leader. */
+  /** The names of the voting nodes, one to seven; or `'none'`, which gives each side of a network partition its own leader. */
   readonly voters: readonly string[] | 'none'
 }
 
 /** Two instants on `lyre.clock.uptime()`, on which all processes of a machine agree. */
 export interface Lease {
-  /** From then on, isLeader() is false. */
+  /** The instant from which isLeader() is false. */
   readonly endsAt: number
-  /** From then on, another node may lead. It is a fifth of `leaseMs` after `endsAt`. */
+  /** The instant from which another node may lead: a fifth of `leaseMs` after `endsAt`. */
   readonly promisesEndAt: number
 }
 
 /** One term of this node as the leader. */
 export interface Leadership {
-  /** Higher than the term of each earlier leader, unless all running nodes have lost that. Undefined without voters. */
+  /** Higher than the term of every earlier leader, unless all running nodes have lost their record of it. Undefined without voters. */
   readonly term: number | undefined
   /** Aborted when the work has to end: the lease ran out, the caller's signal was aborted, or the node stops. */
   readonly signal: AbortSignal
@@ -42,7 +42,7 @@ export interface Leadership {
 
 /** One term of this node as the leader of a role with named voters. */
 export interface VotedLeadership extends Leadership {
-  /** Higher than the term of each earlier leader, unless all running nodes have lost that. */
+  /** Higher than the term of every earlier leader, unless all running nodes have lost their record of it. */
   readonly term: number
 }
 
@@ -58,7 +58,7 @@ export interface Leader {
 export interface RoleStatus {
   readonly role: string
   readonly leader: Leader | undefined
-  /** The list that most of its nodes have, sorted. */
+  /** The `voters` option that most of the role's nodes use, sorted. */
   readonly voters: readonly string[] | 'none'
   readonly leaseMs: number
   /** The voters that are not here, cannot save their votes, or share their name. */

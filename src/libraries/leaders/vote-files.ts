@@ -13,7 +13,7 @@ import { closeAfter, type Disk, isMissing, type Lyre, saveFile } from '../kit.ts
 export class VoteFiles {
   readonly #disk: Disk
   readonly #folder: string
-  /** In the order of writing. */
+  /** The paths of the two copies, in the order in which they are written. */
   readonly #paths: readonly string[]
   /** Whether neither file existed. */
   readonly #isNew: boolean
@@ -57,7 +57,7 @@ export class VoteFiles {
   async repair(vote: Vote): Promise<void> {
     const bytes = encodeVote(vote)
     for (const [index, path] of this.#paths.entries()) {
-      // The first file appears whole or not at all, so that a power cut or a full disk does not look like a loss.
+      // Create the first file atomically, so that a power cut or a full disk cannot leave a partial file that looks like a lost vote.
       if (this.#isNew && index === 0) await saveFile(this.#disk, path, bytes)
       else await this.#overwrite(path, bytes)
     }

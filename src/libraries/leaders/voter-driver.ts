@@ -48,12 +48,12 @@ export class Voting {
     })
   }
 
-  /** Whether it answers contenders. */
+  /** Whether the voter is running and can answer contenders. */
   get isAble(): boolean {
     return this.#open !== undefined
   }
 
-  /** Whether its disk has neither worked nor failed yet. */
+  /** Whether the voter's first disk access is still pending. */
   get isStarting(): boolean {
     return this.#open === undefined && !this.#hasFailed
   }
@@ -63,7 +63,7 @@ export class Voting {
     return this.#open?.voter.term ?? 0
   }
 
-  /** The lease from before its start, while that is longer than the present one and keeps it from voting. */
+  /** The length of the lease saved before the restart, while the voter waits it out. Undefined unless it exceeds the current `leaseMs`. */
   get awaitedLeaseMs(): number | undefined {
     const isWaiting = this.#scope.lyre.clock.uptime() < (this.#open?.voter.waitEndsAt ?? -NEVER)
     return isWaiting && this.#savedLeaseMs > this.#role.leaseMs ? this.#savedLeaseMs : undefined

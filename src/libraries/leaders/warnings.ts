@@ -6,7 +6,7 @@ import type { Census } from '../../../protocol/leaders/members.ts'
 import type { Scope, WarningCode } from '../kit.ts'
 import type { NamedTerm } from './member-table.ts'
 
-/** After a power cut, all machines boot within this time. */
+/** How long a voter may be missing before it is reported. After a power cut, all machines boot within this time. */
 const BOOT_MS = 120_000
 
 /** Raises each problem that two checks in a row find, because nodes never start at the same moment. */
@@ -14,7 +14,7 @@ export class RoleWarnings {
   readonly #scope: Scope
   readonly #role: string
   readonly #config: ElectionConfig
-  /** By their text. */
+  /** The problems that the last check found, keyed by their text. */
   #found = new Map<string, { readonly code: WarningCode; readonly isReported: boolean }>()
   #hasIgnored = false
   /** Since when each missing voter is missing. */
@@ -49,7 +49,7 @@ export class RoleWarnings {
     for (const [text, { code }] of before) if (!this.#found.has(text)) this.#scope.clear(code, text)
   }
 
-  /** `peer-missing` covers a voter that has crashed, and `no-majority` covers several that are missing. */
+  /** Raises `voter-absent` for long-missing voters, unless `peer-missing` (a crash) or `no-majority` already reports them. */
   #checkAbsent({ missing }: Census): void {
     const { lyre } = this.#scope
     const now = lyre.clock.now()

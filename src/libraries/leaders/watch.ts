@@ -40,7 +40,7 @@ export function watchLeader(
   if (typeof listener !== 'function') throw new UsageError('watchLeader() takes a function')
   const memberTable = memberTableOf(lyre)
   const scope = Scope.overRestarts(lyre)
-  /** Superseded terms. A leader that has lost power still appears to claim its term. */
+  /** The superseded term of each node. Ignored, because a leader that has lost power still appears to claim its term. */
   let ended = new Map<Uuid, number>()
   let reported: Member | undefined
   const check = () => {

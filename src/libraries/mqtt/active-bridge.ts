@@ -26,7 +26,7 @@ const TAKEOVER_MS = 1_000
 const EVICTED_MS = 30_000
 /** How often an evicted bridge checks whether the other one is still connected. */
 const POLL_MS = 3_000
-/** The delay of the early digest after publishDigestSoon(). By then, linked sites have read the values of a node that has entered. */
+/** How long publishDigestSoon() delays the digest, so that linked sites can first read the values of a node that has just entered. */
 const EARLY_DIGEST_MS = 2_000
 
 /** The callbacks from the connection loop to its bridge. */
@@ -55,7 +55,7 @@ export async function runAsActive(
     const openedAt = clock.now()
     const ending = 'kind' in opened ? opened : await runSession(context, handlers, opened, signal)
     if (signal.aborted) return
-    // A broker may allow only one connection per user, so a size probe can end ours. Then finish probing before reconnecting.
+    // If the broker allows one connection per user, a size probe can end our connection. In that case, finish probing before reconnecting.
     size = 'kind' in opened || !opened.size.isMeasuring ? undefined : opened.size
     const failure = size === undefined ? ending : lossInTrial(context.broker)
     const hasLasted = clock.now() - openedAt >= PATIENCE_MS && !('kind' in opened)
@@ -140,7 +140,7 @@ function until(signal: AbortSignal, open: OpenConnection): Connection {
   }
 }
 
-/** Some brokers, such as mosquitto 2.0.11, close the connection of an evicted client without a reason. */
+/** Whether another bridge has evicted us. Needed because some brokers, such as mosquitto 2.0.11, disconnect without a reason code. */
 async function isTakenOver(context: Context, signal: AbortSignal): Promise<boolean> {
   await pause(context.lyre.clock, TAKEOVER_MS, signal)
   return !signal.aborted && (await checkSiteStatus(context, signal)) === 'taken'

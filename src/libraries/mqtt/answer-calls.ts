@@ -40,7 +40,7 @@ export function answerCalls(session: Session, caller: Lyre): void {
 class RunningCalls {
   readonly #session: Session
   readonly #caller: Lyre
-  /** The calls that their callers can cancel. */
+  /** The abort controllers of the running calls that can be cancelled, keyed by idOf(). */
   readonly #cancels = new Map<string, AbortController>()
   #bytes = 0
 
@@ -81,7 +81,7 @@ class RunningCalls {
     unlisten()
     if (id !== undefined && this.#cancels.get(id) === cancel) this.#cancels.delete(id)
     if (cancel.signal.aborted) return
-    // If the method has returned a stream, this ends it, because streams are not bridged.
+    // Abort even after success, to end any stream that the method returned: streams are not bridged.
     cancel.abort()
     const { responseTopic, correlationData } = message.properties ?? {}
     if (responseTopic !== undefined) {

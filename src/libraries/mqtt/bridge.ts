@@ -76,7 +76,10 @@ class Bridge implements MqttBridge {
   readonly #scope: Scope
   readonly #context: Context
   readonly #settings: BridgeSettings
-  /** A separate node, so that the values, shouts and services of the program's node are exported like those of any peer. */
+  /**
+   * The node that listens to the site. It is separate from the program's node, so that the program's values, shouts and services are
+   * exported like those of any peer.
+   */
   readonly #listener: Lyre
   readonly #nodes: SiteNodes
   readonly #published = new Published()

@@ -5,7 +5,7 @@ import { pause, type Scope } from '../kit.ts'
 import type { Broker } from './options.ts'
 import type { Connection } from './session.ts'
 
-/** Some brokers store a message a moment after they have confirmed it. */
+/** The delay before reading a retained message back, because some brokers store it a moment after acknowledging it. */
 const STORE_MS = 2_000
 /** How often a bridge checks whether the broker's access rules were fixed. */
 const POLL_MS = 60_000

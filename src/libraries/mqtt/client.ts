@@ -6,9 +6,12 @@ import { hideSecrets, UsageError } from '../kit.ts'
 import type { Broker } from './options.ts'
 import type { MqttConnect } from './types.ts'
 
-/** The broker sends the will after one and a half times this. */
+/** The MQTT keepalive. The broker publishes the last will after 1.5 times this much silence. */
 export const KEEPALIVE_SECONDS = 10
-/** The broker silently drops larger packets. The bridge warns of smaller ones that still exceed its payload limit. */
+/**
+ * The Maximum Packet Size that we announce. The broker silently drops larger packets; smaller ones that exceed the bridge's payload limit
+ * cause a warning.
+ */
 const PACKET_BYTES_MAX = 16_777_216
 const SESSION_TAKEN_OVER = 142
 
@@ -54,7 +57,7 @@ type Done = (error?: Error | null) => void
 export interface Failure {
   /** `refused`: trying again does not help until a person changes something. `evicted`: another client has taken the id. */
   readonly kind: 'refused' | 'lost' | 'evicted'
-  /** Whether we have ended it, because the broker did not answer. */
+  /** Whether we closed the connection because the broker did not answer. */
   readonly isSilence?: boolean
   /** A sentence that names the broker, and has no password. */
   readonly text: string
@@ -107,7 +110,7 @@ export function createClient(broker: Broker, clientId: string, will?: string): C
   return client
 }
 
-/** A view that mqtt.js accepts. */
+/** Wraps bytes in a Buffer without copying them. */
 export function asBuffer(bytes: Uint8Array): Uint8Array {
   // biome-ignore lint/style/noRestrictedGlobals: mqtt.js refuses other bytes.
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
@@ -208,7 +211,7 @@ const REASONS: Readonly<Record<number, string>> = {
   151: 'a quota is exceeded',
 }
 
-/** The strings to redact from an error of mqtt.js. Redacting a very short password would only reveal its letters. */
+/** The strings to redact from mqtt.js errors. A very short password is left out, because the redacted spots would reveal its letters. */
 export function secretsOf({ password = '' }: Broker): string[] {
   return password.length < 4 ? [] : [password]
 }

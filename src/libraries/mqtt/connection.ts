@@ -27,7 +27,7 @@ import { describeExcess, SizeLimit, type Trials } from './size-limit.ts'
 import { type Handler, type Subscription, Subscriptions } from './subscriptions.ts'
 
 const CONNECT_MS = 10_000
-/** Shorter than the time that a stopping node waits for its stop hooks. */
+/** How long close() may take before the socket is destroyed. Shorter than the time that a stopping node waits for its stop hooks. */
 const CLOSE_MS = 500
 const RETAINED = 'it is retained, so it may be old; publish it without the retain flag'
 
@@ -40,7 +40,7 @@ export interface Context {
 
 /** A connection that the broker has accepted. */
 export interface OpenConnection extends Connection {
-  /** Why it has ended. */
+  /** Resolves with the reason when the connection ends. */
   readonly ended: Promise<Failure>
   readonly size: SizeLimit
   /** Publishes a small retained message ahead of all queued state. */
@@ -131,7 +131,7 @@ function openTrials({ lyre, broker }: Context, signal: AbortSignal | undefined):
       if (!('kind' in opened)) scope.own(() => void opened.close())
     }
     await visitor?.deliver(topic, body).catch(() => {})
-    // If the visitor cannot connect or gets no answer, the size counts as accepted, and the bridge's own message tests it.
+    // If the probe connection fails to open or gets no answer, assume that the size is accepted. The real message will then test it.
     return scope.isClosed || !visitor?.signal.aborted || (await visitor.ended).isSilence === true
   }
   return { topic, send, close: () => scope.close() }
@@ -174,7 +174,7 @@ class Accepted implements OpenConnection {
     this.#mirrors = new Mirrors(scope, this.#subscriptions, roundTrips, reports)
     this.retainedHashes = this.#outbox.retainedHashes
     this.ended = new Promise((resolve) => scope.own(() => resolve(scope.signal.reason)))
-    // A cleanup in scope.own() would run too late: the parts of the session would still use the client while they close.
+    // Close these on abort. With scope.own() they would close last, so the session's parts could still use the client while closing.
     onAbort(scope.signal, () => {
       this.#outbox.close()
       this.#subscriptions.close()
@@ -218,7 +218,7 @@ class Accepted implements OpenConnection {
       ? this.follow(filter, handler)
       : this.#subscribeLive(filter, (message, isRetained) => {
           if (!isRetained) handler(message)
-          // An empty one is how a client deletes a retained command.
+          // Reject a retained command, but ignore an empty retained message: that is how a client deletes one.
           else if (message.payload.length > 0) throw new WireError('mqtt.md 5.2', RETAINED)
         })
     return () => subscription.close()

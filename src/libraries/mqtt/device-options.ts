@@ -12,7 +12,7 @@ import {
 import { UsageError } from '../kit.ts'
 import type { MqttBridgeOptions } from './types.ts'
 
-/** Each option with the form of its entries, and their parser. */
+/** For each option that lists device topics: its name, the syntax of its entries, and their parser. */
 const LISTS = [
   ['devices', 'topic filters with a + or {node}, such as tele/+/SENSOR', parseValuesRule],
   ['deviceOffline', 'topics such as {node}/online=false', parseOfflineRule],

@@ -12,13 +12,13 @@ import type { SiteNodes } from './site-nodes.ts'
 
 const KNOWN_TOPICS_MAX = 1_024
 
-/** What the shouts need of their bridge. */
+/** What exportShouts() needs from its bridge. */
 export interface ShoutContext {
   readonly listener: Lyre
   readonly settings: BridgeSettings
   readonly nodes: SiteNodes
   readonly reports: Reports
-  /** The connection now; `standby` if the shouts are another bridge's job. */
+  /** The current connection, if any; `standby` if another bridge exports the shouts. */
   outlet(): Connection | 'standby' | undefined
 }
 

@@ -16,7 +16,7 @@ import { encodeKeptStatus } from '../../../protocol/mqtt/sleeping-nodes.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
 import type { ExportedNode, Session } from './session.ts'
 
-/** For this long, an `offline` or a deletion is published again with the rest of the state, in case a subscriber missed it. */
+/** How long an `offline` or a deletion is included when state is republished, in case a subscriber missed it. */
 const DEPARTURE_MS = 600_000
 const DEPARTURES_MAX = 1_024
 const PRUNE_MS = 60_000
@@ -36,7 +36,7 @@ interface Departure {
   readonly at: number
 }
 
-/** What a bridge has published. It outlives connections: a broker may forget it, while its subscribers remember. */
+/** What a bridge has published. Kept across connections, because subscribers remember this state even if the broker loses it. */
 export class Published {
   readonly nodes = new Map<string, PublishedNode>()
   /** By name. */
@@ -56,7 +56,7 @@ export class StateExport {
     this.#published = published
   }
 
-  /** Nothing is published before this, so that the sleeping nodes of another bridge can be read first. */
+  /** Starts publishing. This is a separate step, so that the sleeping nodes that another bridge published can be read first. */
   start(): void {
     const { scope, nodes } = this.#session
     const prune = scope.timer(() => {
@@ -75,7 +75,7 @@ export class StateExport {
     else this.#repeat([node], PARTS)
   }
 
-  /** Publishes again what these parts of the digest cover. */
+  /** Republishes the state that belongs to these parts of the digest. */
   repeatParts(parts: readonly number[]): void {
     const { nodes, goneNodes } = this.#published
     this.#repeat([...this.#session.nodes.names(), ...nodes.keys(), ...goneNodes.keys()], parts)
@@ -125,7 +125,7 @@ export class StateExport {
     this.#session.publishDigestSoon()
   }
 
-  /** @param again what to publish even if it has not changed. */
+  /** Publishes what has changed about a node. @param again what to republish even if it is unchanged. */
   #update(node: string, again = { hasRoster: false, hasValues: false }): void {
     const { nodes, goneNodes } = this.#published
     const now = this.#session.nodes.get(node)
@@ -183,7 +183,7 @@ export class StateExport {
     }
   }
 
-  /** A list of problems that is too large is truncated instead of dropped, because that is when it matters most. */
+  /** Publishes a node's problems. An oversized list is truncated instead of dropped, because a long list is the most important to see. */
   async #publishProblems(
     topic: string,
     sent: PublishedNode,

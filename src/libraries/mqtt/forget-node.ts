@@ -85,7 +85,7 @@ async function forget(
   if (storedStatuses.every(isOnline) && !storedStatuses.some(isAsleep)) {
     throw new UsageError(`${node} is online at ${site}: stop it first`)
   }
-  // The last part goes first, so that another attempt finds what an interrupted one has left.
+  // Delete the discovery parts in reverse order, so that a retry still finds those that an interrupted attempt left behind.
   const configs = Array.from(parts.values(), ({ topic }) => topic).reverse()
   // The status goes first, or a running bridge would publish the values of a sleeping node again.
   const own = new Set([...statuses.filter((topic) => stored.has(topic)), ...stored.keys()])

@@ -13,7 +13,7 @@ const MESSAGE_MS = 1
 /** The rate limiter of one session. */
 export class HomeAssistantPace {
   readonly #session: Session
-  /** When the state of a node is due, earliest first. Undefined stands for all nodes. */
+  /** When each node's state is to be republished, earliest first. The key undefined stands for all nodes. */
   readonly #dueAt = new Map<string | undefined, number>()
   /** When Home Assistant will have read all messages so far. */
   #readAt = Number.NEGATIVE_INFINITY
@@ -52,7 +52,7 @@ export class HomeAssistantPace {
       }
       await this.admit(count)
       if (session.signal.aborted) return
-      // A node that is gone may have been forgotten.
+      // Skip a node that is gone: it may have been deleted from the broker on purpose.
       if (node === undefined || session.nodes.get(node) !== undefined) session.repeat(node)
     }
     this.#isRepeating = false

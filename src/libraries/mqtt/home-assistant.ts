@@ -27,10 +27,10 @@ import type { ExportedNode, ExportedNodes, Session } from './session.ts'
 /** Changes are batched for this long: Home Assistant skips the rest of a message while it still works on the previous one. */
 const GATHER_MS = 500
 
-/** What the last session of each bridge has announced, by node. Home Assistant still has it when the broker has lost it. */
+/** What each bridge's last session announced, by node. Kept because Home Assistant remembers the entities even if the broker loses them. */
 const announcedBy = new WeakMap<ExportedNodes, ReadonlyMap<string, Announced | undefined>>()
 
-/** Announces the nodes of the site, if the option `homeAssistant` is set. Resolves when the broker has the present ones. */
+/** Announces the site's nodes, if the option `homeAssistant` is set. Resolves when the broker has the announcement of each current node. */
 export async function startHomeAssistant(session: Session): Promise<void> {
   if (!session.settings.homeAssistant || session.signal.aborted) return
   const devices = new Map<string, Device>()
@@ -84,7 +84,7 @@ class Device {
   #announced: Announced | undefined
   #isRepeated = false
   #isBusy = false
-  /** Set while the node is gone. */
+  /** The callback from handleGone(). Set only while the node is gone. */
   #forget: (() => void) | undefined
 
   constructor(session: Session, pace: HomeAssistantPace, node: ExportedNode) {
@@ -97,7 +97,7 @@ class Device {
 
   handleChange(node: ExportedNode): void {
     this.#forget = undefined
-    // The hints of a node that returns follow a moment after it.
+    // Restart the batching delay when a node returns, because its hints arrive a moment later.
     if (isBack(node) && !this.#isHere) this.#timer.clear()
     this.#isHere = isBack(node)
     this.#hasHints = node.hints !== undefined
@@ -128,7 +128,7 @@ class Device {
     if (this.#isBusy) return this.#timer.within(GATHER_MS)
     this.#isBusy = true
     let announced = this.#announced ?? (await this.#readStored())
-    // A node that is gone may have been forgotten.
+    // Do not republish a node that is gone: it may have been deleted from the broker on purpose.
     const isRepeated = this.#isRepeated && this.#forget === undefined
     this.#isRepeated = false
     for (let isUnfinished = true; isUnfinished && !session.signal.aborted; ) {
@@ -174,7 +174,7 @@ class Device {
     if (isChanged && !isUnfinished) this.#pace.repeat(this.#node.name)
   }
 
-  /** Only the broker knows what another bridge has announced. */
+  /** Reads the retained discovery messages, because another bridge may have announced this node. */
   async #readStored(): Promise<Announced> {
     const session = this.#session
     const parts = await readParts(session, this.#node, session.settings.discoveryPrefix)
@@ -196,7 +196,7 @@ class Device {
   }
 }
 
-/** Whether the node itself is present, and no idle namesake, so that a value that it lacks is really gone. */
+/** Whether the node is present, and is not just an idle node with the same name. Only then does a missing value mean a deleted one. */
 function isBack({ isHere, isVisitor }: ExportedNode): boolean {
   return isHere && !isVisitor
 }

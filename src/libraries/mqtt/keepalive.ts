@@ -6,7 +6,7 @@ import { type Client, KEEPALIVE_SECONDS } from './client.ts'
 
 const PINGREQ = Uint8Array.of(0xc0, 0)
 const TICK_MS = 1_000
-/** The OS does not report how much it has sent, so each unconfirmed byte extends the timeout by what the slowest links need. */
+/** Extra timeout for each unconfirmed byte, enough for the slowest links. Needed because the OS does not report how much it has sent. */
 const MS_PER_BYTE = 1
 
 /** What the keepalive needs of its connection. */
@@ -23,7 +23,7 @@ export function keepAlive(scope: Scope, watched: Watched): void {
   const { stream, options } = watched.client
   if (options?.keepalive !== 0) return
   const pingMs = 1_000 * Math.min(KEEPALIVE_SECONDS, watched.serverKeepAlive || Infinity)
-  // Counting ticks leaves out the time in which this process was blocked.
+  // Measure time by counting ticks, so that time in which this process was blocked does not count as the broker's silence.
   let [silentMs, unpingedMs] = [0, 0]
   const tick = scope.timer(() => {
     tick.within(TICK_MS)

@@ -14,9 +14,9 @@ const VALUE_BYTES = 512
 
 /** The kept values of one name. */
 export interface Kept {
-  /** The node that has last set one. */
+  /** The node that most recently set one of these values. */
   readonly uuid: Uuid
-  /** When the last of its nodes has exited; NEVER while one is here. */
+  /** When the last node with this name exited; NEVER while one is present. */
   readonly goneAt: number
   readonly values: ReadonlyMap<string, BridgedValue>
   /** Undefined if the values were read from the broker. */
@@ -103,7 +103,7 @@ export class KeptValues {
 
   /**
    * Sets a value that has arrived indirectly, such as from the broker, unless a newer one is known.
-   * @param doubtMs by how much its age may be too low.
+   * @param doubtMs the most by which `value.ageMs` may understate the real age.
    */
   offer(setter: Setter, key: string, value: BridgedValue, goneAt: number, doubtMs: number): void {
     const known = this.#byName.get(setter.name)?.entries.get(key)

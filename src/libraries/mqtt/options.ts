@@ -15,7 +15,7 @@ import {
 import { checkDevices } from './device-options.ts'
 import type { MqttBridgeOptions, MqttBrokerOptions, MqttConnect } from './types.ts'
 
-/** Short enough to fit into the names of roles, proxies and services. */
+/** The longest site name. It has to fit inside the names of roles, proxies and services. */
 const SITE_BYTES_MAX = 64
 
 /** The options of forgetMqttNode(). */
@@ -142,7 +142,7 @@ function parseUrl(given: unknown): URL {
       `url has to be mqtt://HOST[:PORT], or begin with mqtts://, ws:// or wss://${hint}`,
     )
   }
-  // A password with / or # in it ends the host early, so that a part of it would be taken for the port.
+  // Refuse text after the host: an unescaped / or # in a password ends the host early, and part of the password is read as the port.
   const path = url.protocol.startsWith('ws') ? url.pathname : '/'
   if (![path, ''].includes(url.pathname + url.search + url.hash) || path.includes('@')) {
     throw new UsageError(
@@ -220,7 +220,7 @@ export function checkBridgeSettings(options: MqttBridgeOptions): BridgeSettings 
   }
 }
 
-/** @throws UsageError if what a sealed network encrypts would cross another network in the clear. */
+/** @throws UsageError if a sealed network's data would go unencrypted to a broker on another machine, unless `inTheClear` allows it. */
 export function checkSeal(
   lyre: Lyre,
   { url, host, isTls }: Omit<Broker, 'connect'>,

@@ -21,13 +21,13 @@ const HELD_OVERHEAD_BYTES = 256
 const TRIED_TOPICS_MAX = 4_096
 /** How many messages of deliver() wait at most. */
 const DELIVERIES_MAX = 1_024
-/** How often state is sent in a row if the broker does not confirm it. */
+/** How many times in a row a retained message is sent if the broker does not confirm it. */
 const ATTEMPTS_MAX = 3
 
 /** The retained messages of one topic that wait for an in-flight slot. */
 interface Waiting {
   readonly topic: string
-  /** Those that are not written yet. */
+  /** The bodies that are not written yet. */
   readonly bodies: Body[]
   readonly all: readonly Body[]
   readonly attempt?: number
@@ -57,7 +57,7 @@ export class BrokerOutbox {
   readonly #retries: Retries
   /** The queue of retained messages by topic, interleaved with the callbacks of afterState(). */
   readonly #waiting = new Map<string | object, Waiting | (() => void)>()
-  /** The same for state that waits for a size probe. Other state overtakes it. */
+  /** Like `#waiting`, for retained messages that wait for a size probe. Messages in `#waiting` overtake them. */
   readonly #unmeasured = new Map<string | object, Waiting | (() => void)>()
   readonly #deliveries = new Set<Delivery>()
   /** The latest state of each topic, until it is confirmed. */
@@ -242,7 +242,7 @@ export class BrokerOutbox {
     }
   }
 
-  /** A command is written only when no state is in flight, so that it can be cancelled while it waits. @returns false to pause state. */
+  /** Writes the messages of deliver(). Each waits, still cancellable, until no state is in flight. @returns false if state must pause. */
   #sendDeliveries(): boolean {
     for (const delivery of this.#deliveries) {
       const { topic, body, done } = delivery

@@ -4,7 +4,7 @@ import { cut } from '../../../protocol/base/bytes.ts'
 import type { MetricSource, Scope, StallDetector } from '../kit.ts'
 import type { MqttWarning } from './session.ts'
 
-/** The limit is for each code, so that a flood of one kind does not hide the others. */
+/** The rate limit of warnings. It applies to each code separately, so that a flood of one kind does not hide the others. */
 const THROTTLE = { quietMs: 600_000, perMinuteMax: 20 }
 /** The time that a broker gets to restart before the outage counts as a problem. */
 const RECONNECT_MS = 10_000
@@ -47,7 +47,7 @@ export class Reports {
     return new Promise((resolve) => this.#scope.lyre.clock.defer(resolve))
   }
 
-  /** Counts a connection. The next outage gets its warning, however soon it comes. */
+  /** Counts a new connection, and resets the rate limit so that the next outage is reported, however soon it comes. */
   handleConnection(): void {
     this.connectionCount++
     this.#scope.clear('mqtt-disconnected')

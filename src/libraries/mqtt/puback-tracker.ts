@@ -6,12 +6,12 @@ import { asBuffer, type BrokerLimits, type Client, propertiesOf } from './client
 import type { RoundTrips } from './round-trips.ts'
 
 const UNCONFIRMED_MAX = 64
-/** Kept small, because written bytes can no longer be replaced or overtaken, and a slow link takes seconds for this much. */
+/** The in-flight byte limit. Small, because written messages cannot be replaced or overtaken, and a slow link needs seconds for this. */
 const UNCONFIRMED_BYTES_MAX = 32_768
 /** A confirmation counts as dropped if it is still missing this long after the answer to a later request. */
 const PATIENCE_MS = 1_000
 
-/** `unconfirmed`: the broker has probably got the message. An Error: it has refused it. */
+/** `unconfirmed`: no PUBACK came, but the broker probably got the message. An Error: the broker refused the message. */
 export type Outcome = 'confirmed' | 'unconfirmed' | 'closed' | Error
 
 interface Pending {
@@ -90,7 +90,7 @@ export class BrokerConfirmations {
       this.#isChecking = false
       for (const pending of earlier.filter((pending) => this.#pending.has(pending))) {
         this.#end(pending, 'unconfirmed')
-        // mqtt.js would keep the payload.
+        // Remove the message from the store of mqtt.js, which would otherwise keep its payload in memory.
         if (pending.messageId !== undefined) client.removeOutgoingMessage?.(pending.messageId)
       }
     }

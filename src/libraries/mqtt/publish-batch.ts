@@ -10,7 +10,7 @@ export const BATCHED_BYTES_MAX = 4_096
 const BATCH_BYTES = 65_536
 /** A PUBLISH with QoS 0 and no flags. */
 const PUBLISH = 0x30
-/** The type, the length of the packet, that of the topic, and that of the properties. */
+/** The largest overhead of a PUBLISH: packet type (1 byte), packet length (2), topic length (2) and properties length (1). */
 const HEADER_BYTES_MAX = 6
 
 /** A buffer of MQTT 5 PUBLISH packets. It can share the socket with mqtt.js, because both write only whole packets. */

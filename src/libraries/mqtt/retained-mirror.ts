@@ -14,7 +14,7 @@ const TOPIC_BYTES = 80
 export interface MirrorContext {
   readonly subscriptions: Subscriptions
   readonly reader: Reader
-  /** The memory that is left for remembered topics. Further ones are passed on, but not repaired. */
+  /** The remaining memory budget for tracking topics. Beyond it, messages are still delivered, but their loss is not repaired. */
   freeBytes: number
   /** A read has ended while the broker dropped packets. */
   handleIncomplete(filter: string): void
@@ -33,7 +33,7 @@ export class Mirror implements Following {
   readonly #subscription: Subscription
   /** The hash of the last retained message that the handler got on each topic. */
   readonly #hashes = new Map<string, number>()
-  /** During a read: the topics that have not come again. */
+  /** During a reread: the known topics whose retained messages have not arrived again yet. */
   #unseen: Set<string> | undefined
   #reading: Promise<Repair> | undefined
   #hasChanged = false

@@ -1,5 +1,5 @@
-// The mirrors of one connection. Schedules the repair of those that no digest covers. A broker drops messages only while its queue
-// is full, so they are read after each burst.
+// Holds the mirrors of one connection, and schedules repairs for those that no digest covers. They are reread after each burst of traffic,
+// because a broker drops messages only while its queue is full.
 
 import type { Scope } from '../kit.ts'
 import type { Reports } from './problem-reports.ts'
@@ -11,14 +11,14 @@ import type { Subscriptions } from './subscriptions.ts'
 
 const REMEMBERED_BYTES_MAX = 16_777_216
 const TICK_MS = 5_000
-/** The time between two reads while a burst lasts, and without any. */
+/** The interval between rereads: `busy` during a continuing burst of traffic, `idle` if there was no burst. */
 const READ_MS = { busy: 60_000, idle: 600_000 }
 
 /** All mirrors of one connection. */
 export class Mirrors {
   readonly #context: MirrorContext
   readonly #mirrors = new Set<Mirror>()
-  /** The most bytes of a tick since the last read. */
+  /** The most bytes received within one tick since the last reread. */
   #peakBytes = 0
   #sinceReadMs = 0
 

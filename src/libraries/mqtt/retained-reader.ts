@@ -5,14 +5,14 @@ import type { Scope } from '../kit.ts'
 import type { RoundTrips } from './round-trips.ts'
 import { isAllRetained, type Subscription, type Subscriptions } from './subscriptions.ts'
 
-/** The target size of a batch, in messages: as many as one node can have values. */
+/** The target size of a batch, in messages. It equals the number of values that one node can have. */
 const BATCH_MESSAGES = 256
 const BATCH_FILTERS_MAX = 32
 const ATTEMPTS_MAX = 3
 /** Bounds a read, which would never end if a device kept retaining messages on new topics. */
 const ROUND_TRIPS_MAX = 8
 
-/** The queue of a broker begins to fill only when the buffers of the socket are full, and those hold more than this. */
+/** With less traffic than this, the broker drops nothing: its queue fills only once the socket buffers are full, and they are larger. */
 export const BURST_BYTES = 16_384
 
 /** `crowded`: enough traffic arrived during the read that the broker may have dropped some. `dropped`: it has dropped an answer. */
@@ -29,7 +29,7 @@ export class Reader {
   readonly #scope: Scope
   readonly #subscriptions: Subscriptions
   readonly #roundTrips: RoundTrips
-  /** By filter. Its jobs share one request, because a second copy of a stored message would pass for a new one. */
+  /** The pending reads by filter. Reads of one filter share a request, because a second copy of a stored message would look new. */
   readonly #jobs = new Map<string, Job[]>()
   #batchSize = 4
   #isRunning = false
@@ -42,7 +42,7 @@ export class Reader {
 
   /**
    * Resolves when the stored messages of a subscription have arrived, or at the end of the connection.
-   * @param options `isProof`: it has to show that a topic is missing, so the stored messages of other filters also make it `crowded`.
+   * @param options `isProof`: the read must prove a topic absent, so stored messages of other filters also count towards `crowded`.
    * @returns how the last attempt went.
    */
   read(subscription: Subscription, { isProof = false } = {}): Promise<Reading> {

@@ -162,7 +162,7 @@ class StoredState {
     this.#nodes.adopt({ uuid, name: node }, decodeSleeper(status, values, clock))
   }
 
-  /** @returns stored values by their keys, and other messages by their nodes. */
+  /** Reads the retained messages of a filter. @returns values keyed by the value's key, and other messages keyed by node name. */
   async #read(filter: string): Promise<Map<string, Body>> {
     const stored = new Map<string, Body>()
     const following = this.#session.follow(filter, ({ topic: text, payload, properties }) => {

@@ -6,9 +6,9 @@ import { type Body, restamp } from '../../../protocol/mqtt/payloads.ts'
 import type { ResettableTimer, Scope } from '../kit.ts'
 
 const PAUSE_MS = { first: 5_000, max: 60_000 }
-/** How many topics are tried after each pause, round-robin. */
+/** How many failed topics are retried after each pause, round-robin, as probes. */
 const PROBES_MAX = 16
-/** By then, the broker has answered the other probes. */
+/** The delay from a successful probe to the retry of all failed topics. It lets the broker answer the other probes first. */
 const GATHER_MS = 500
 const TOPICS_MAX = 65_536
 
@@ -20,7 +20,7 @@ export class Retries {
   readonly #failed = new RecentMap<string, readonly Body[]>(TOPICS_MAX)
   readonly #timer: ResettableTimer
   #pauseMs = PAUSE_MS.first
-  /** Whether the broker has taken a topic that had failed, so that all others are worth a try. */
+  /** Whether the broker has accepted a topic that had failed. If so, the next round retries all failed topics. */
   #hasRecovered = false
 
   constructor(scope: Scope, resend: (topic: string, bodies: readonly Body[]) => void) {
@@ -29,7 +29,7 @@ export class Retries {
     this.#timer = scope.timer(() => this.#retry())
   }
 
-  /** @param bodies empty if the topic is published periodically anyway. */
+  /** Schedules a retry of a topic. @param bodies empty if the topic is published periodically anyway. */
   handleFailure(topic: string, bodies: readonly Body[]): void {
     this.#failed.set(topic, bodies)
     this.#timer.within(this.#pauseMs)

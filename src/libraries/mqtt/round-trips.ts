@@ -18,7 +18,7 @@ export class RoundTrips {
   readonly #unusedTopic: string
   readonly #progress: StallDetector
   readonly #repeat: ResettableTimer
-  /** Oldest first. */
+  /** The callers of make() that wait for the broker's answer, oldest first. */
   readonly #waiters: Waiter[] = []
   #requestCount = 0
 

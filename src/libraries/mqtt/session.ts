@@ -11,7 +11,7 @@ export interface Message extends Body {
   readonly topic: string
   /** Whether it is a retained message from before the subscription ("stored"), so that it may be old. */
   readonly isStored: boolean
-  /** In follow(): whether the broker retains it, so that a later stored message of its topic is not older. */
+  /** Only in follow(): whether the broker retains this message. If so, any stored message read later on its topic is at least as new. */
   readonly isRetained?: boolean
 }
 
@@ -31,7 +31,7 @@ export interface Following {
   readonly isReady: boolean
   /** The sum of the hashes of its retained messages. */
   readonly sum: number
-  /** Set it while you detect losses and call repair() yourself. Otherwise repair() runs after each burst of messages. */
+  /** Set this to true while you detect losses and call repair() yourself. While it is false, repair() runs after each burst of messages. */
   isCompared: boolean
   /** Reads the stored messages again. The handler gets those that it has missed, and an empty one for each that is deleted. */
   repair(): Promise<Repair>
@@ -47,15 +47,15 @@ export interface ExportedNode extends NodeInfo {
   readonly isOnline: boolean
   /** False if the node is gone, and only its values with `keepMs` are left. */
   readonly isHere: boolean
-  /** Whether it is here, but has had no listed value or method, and no hint. It may only share the name of a node that is gone. */
+  /** Whether the node is present but has had no listed value, method or hint. It may be an unrelated node with a departed node's name. */
   readonly isVisitor?: boolean
   /** When it has exited, if it is not here. */
   readonly goneAt?: number
   /** Its listed values by key. */
   readonly values: ReadonlyMap<string, BridgedValue>
   /**
-   * With the option `homeAssistant`, its values below `homeassistant/`, by the rest of their keys. Undefined if this bridge has never met
-   * it.
+   * With the option `homeAssistant`: the node's values under `homeassistant/`, keyed without that prefix. Undefined if this bridge has
+   * never met the node.
    */
   readonly hints: ReadonlyMap<string, unknown> | undefined
 }
@@ -110,7 +110,7 @@ export interface Connection {
 
 /** One connection while this bridge is the active one of its site. */
 export interface Session extends Connection {
-  /** Owns what the parts have started. `signal` is its signal. */
+  /** Owns the resources that the session's parts have started. The session's `signal` is the signal of this scope. */
   readonly scope: Scope
   readonly lyre: Lyre
   readonly settings: BridgeSettings
@@ -119,7 +119,7 @@ export interface Session extends Connection {
   repeat(node?: string): void
   /** Publishes the site's `online` and digest early, so that linked sites compare their state soon. */
   publishDigestSoon(): void
-  /** Emits a warning. It is left out if the same `subject` (default: the text) had one in the last ten minutes, or in a flood. */
+  /** Emits a warning, unless the same `subject` (default: the text) had one in the last ten minutes, or warnings are flooding. */
   warn(code: MqttWarning, text: string, subject?: string): void
 }
 

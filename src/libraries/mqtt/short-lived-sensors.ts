@@ -9,7 +9,7 @@ import type { ValueChange } from '../../../protocol/values/peer-values.ts'
 import { type Scope, wantUnseen } from '../kit.ts'
 import type { SiteNodes } from './site-nodes.ts'
 
-/** By then, the listener has got all that the sensor has sent to it. */
+/** How long to wait after a sensor exits, so that the listener node has received everything that the sensor sent to it. */
 const SETTLE_MS = 200
 const SUBSCRIPTIONS_MAX = 8
 
@@ -31,7 +31,7 @@ export function catchBriefVisits(
     const changes = visits.get(peer.uuid) ?? new Map()
     visits.set(peer.uuid, changes.set(key, { ...change, at: lyre.clock.now() }))
   }
-  // A node has a limited number of subscriptions, and the program and other libraries need some too.
+  // Fall back to `*` if there are many patterns: a node's subscriptions are limited, and the program and other libraries need some.
   scope.own(
     wantUnseen(
       lyre,

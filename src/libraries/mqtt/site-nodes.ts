@@ -30,7 +30,7 @@ import type { Reports } from './problem-reports.ts'
 import type { ExportedNode, ExportedNodes } from './session.ts'
 import { meetSiteBridges, type SiteBridges } from './site-bridges.ts'
 
-/** A sensor that wakes has this time to set its kept values again. Subscribers would otherwise see `null` at each reading. */
+/** How long a waking sensor has to set its kept values again before they are deleted. Otherwise subscribers see `null` at each wake. */
 const WAKING_MS = 10_000
 /** The uncertainty of an age that is read from the broker, which counts in whole seconds. */
 const STORED_DOUBT_MS = 1_000
@@ -40,13 +40,13 @@ interface Member extends Setter {
   readonly values: Map<string, BridgedValue>
   readonly hints: Map<string, unknown>
   methods: NodeInfo['methods']
-  /** Undefined until the node has reported them. */
+  /** The node's problems as a value. Undefined until the node has reported them. */
   problems?: BridgedValue
-  /** Cancels its WAKING_MS timer. Undefined while it is a visitor: it has had no listed value or method, and no hint. */
+  /** Cancels the node's WAKING_MS timer. Undefined while the node is a visitor: one that has had no listed value, method or hint. */
   cancel?: () => void
   /** Whether WAKING_MS has passed. */
   isAwake?: boolean
-  /** Whether it was forgotten while it was silent, and has not been heard since. */
+  /** Whether forget() was called while the node was silent, and the node has not been heard since. */
   isForgotten?: boolean
 }
 
@@ -109,7 +109,7 @@ export class SiteNodes implements ExportedNodes {
     const { uuid, methods } = member
     const peer = this.#listener.peer(uuid)
     const presence = this.#presenceOf(member)
-    // A node that is silent may be the earlier run of one that has come and gone since.
+    // The later layer wins. Kept values override a silent node's values, because a later run of that node may have set them.
     const layers = presence === 'answering' ? [kept, member] : [member, kept]
     const isWaking = kept !== undefined && kept.uuid !== uuid && member.hints.size === 0
     const { values, hints } = withProblems(member.problems, peer, {
@@ -127,7 +127,7 @@ export class SiteNodes implements ExportedNodes {
     return () => void this.#watchers.delete(watcher)
   }
 
-  /** Takes the values of a node that has come and gone, and that the listener may not have met. */
+  /** Records the values of a node that has already exited, and that the listener node may never have met. */
   handleVisit(setter: Setter, { goneMs, values }: Sleeper): void {
     const hints = new Map<string, unknown>()
     for (const [key, { value }] of values) this.#handleHint(hints, key, value)
@@ -138,7 +138,7 @@ export class SiteNodes implements ExportedNodes {
     if (!this.#byUuid.has(setter.uuid)) this.#kept.handleExit(setter, hints)
   }
 
-  /** Takes the values that another bridge has left at the broker, also if they are not listed now: they may exist nowhere else. */
+  /** Adopts the values that another bridge left on the broker. Unlisted values are included, because they may exist nowhere else. */
   adopt(setter: Setter, sleeper: Sleeper): void {
     if (!this.isAwake(setter.name)) this.#offer(setter, sleeper, STORED_DOUBT_MS)
   }
@@ -334,7 +334,7 @@ function isIdle({ values, methods }: Member): boolean {
   return values.size + Object.keys(methods).length === 0
 }
 
-/** Adds the problems of a node that is here, unless it only visits: it has no state folder, no listed value and no hint. */
+/** Adds a present node's problems to its values. Skips visitors: nodes with no state folder, no listed value and no hint. */
 function withProblems(problems: Member['problems'], peer: Peer | undefined, state: State): State {
   const { values, hints } = state
   if (peer === undefined || problems === undefined || hints === undefined) return state

@@ -10,7 +10,7 @@ const SMALL_BYTES = 256
 /** The first trial covers most messages. */
 const FIRST_TRIAL_BYTES = 4_096
 const PADDING_BYTES = 256
-/** The type of a packet, its id, the length of its topic, and at most three bytes each for its own length and that of its properties. */
+/** The most overhead of a PUBLISH: type (1 byte), packet id (2), topic length (2), packet length (3) and properties length (3). */
 const FIXED_BYTES = 11
 const NOT_ASCII = /[^ -~]/
 
@@ -18,7 +18,7 @@ const NOT_ASCII = /[^ -~]/
 export interface Trials {
   /** The topic of the messages. */
   readonly topic: string
-  /** @returns false if the broker has ended the connection for it. */
+  /** Sends one trial message. @returns false if the broker closed the connection because of it. */
   send(body: Body): Promise<boolean>
   close(): void
 }
@@ -50,7 +50,7 @@ export class SizeLimit {
     return Math.min(this.#payloadBytesMax, this.#packetBytesMax - headerBytesOf(topic, body))
   }
 
-  /** Whether payloadBytesMax() is right about this message. */
+  /** Whether payloadBytesMax() can already decide if this message fits, without another trial. */
   isKnown(topic: string, body: Body): boolean {
     const { length } = body.payload
     if (this.#isMeasured || length <= SMALL_BYTES) return true

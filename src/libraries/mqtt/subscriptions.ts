@@ -11,7 +11,10 @@ import type { Reports } from './problem-reports.ts'
 import type { Message } from './session.ts'
 import { describeExcess } from './size-limit.ts'
 
-/** Both set No Local. They use QoS 0, because a broker drops QoS 1 messages too, and then waits for their acknowledgements. */
+/**
+ * The SUBSCRIBE options of each mode. Both set No Local (`nl`) and QoS 0: a broker drops QoS 1 messages too, and then waits for
+ * acknowledgements that never come.
+ */
 const MODES = {
   /** Stored messages come first. */
   stored: { qos: 0, nl: true, rh: 0 },
@@ -36,7 +39,7 @@ interface Filter {
   readonly handlers: Set<Handler>
   /** Whether its messages are retained state, so that an oversized one counts as a deletion of the previous one. */
   readonly isState: boolean
-  /** Undefined until it is requested. */
+  /** Undefined until request() has subscribed to the filter. */
   mode?: keyof typeof MODES
   /** During a read of topics outside `lyre/`: the topics that have arrived. */
   read?: Set<string> | undefined
@@ -56,7 +59,7 @@ export class Subscriptions {
   storedCount = 0
   /** The bytes of their topics and payloads. */
   storedBytes = 0
-  /** The same for all messages. */
+  /** The bytes of the topics and payloads of all received messages, stored or live. */
   bytes = 0
   /** If filters overlap, a broker may send a copy for each. A subscription identifier shows the filter and the mode of a copy. */
   readonly #hasIds: boolean
@@ -79,7 +82,7 @@ export class Subscriptions {
     return this.bytes - this.storedBytes
   }
 
-  /** The handler gets the messages of the filter from the first request() for it on. */
+  /** Adds a handler for a filter. It receives messages only once request() has subscribed to that filter. */
   open(text: string, handler: Handler, { isState = false } = {}): Subscription {
     this.#lastId = (this.#lastId % ID_MAX) + 1
     const filter = this.#byText.get(text) ?? {

@@ -80,6 +80,6 @@ export interface MqttClient {
   subscribe(filter: string, options: never, done: (error: Error | null) => void): unknown
   unsubscribe(filter: string, options: never, done: (error?: Error) => void): unknown
   end(force: boolean): unknown
-  /** The socket. Without it, a bridge cannot see that the broker reads slowly. If it has write(), small shouts go there as packets. */
+  /** The socket, which lets the bridge detect a broker that reads slowly. If it has write(), small shouts are written to it directly. */
   readonly stream?: { readonly writableLength: number } | undefined
 }

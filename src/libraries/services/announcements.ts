@@ -21,7 +21,7 @@ const LOAD_MS = 1_000
 export interface Server {
   readonly peer: Peer
   readonly services: readonly string[]
-  /** The names of the methods of each service. A service is missing here if its peer does not list them, as earlier Lyres do not. */
+  /** The method names of each service. A service is missing if the peer does not list its methods, as with older versions of Lyre. */
   readonly methods: Readonly<Record<string, readonly string[]>>
 }
 
@@ -34,7 +34,7 @@ export class Announcements {
   readonly #rights: CallRights
   readonly #services = new Map<string, CatalogEntry>()
   readonly #announced = new Map<Uuid, readonly string[]>()
-  /** Those of the announced services that each peer may serve. */
+  /** For each peer, the services that it has announced and has the right to serve. */
   readonly #theirServices = new Map<Uuid, readonly string[]>()
   readonly #theirCatalogs = new Map<Uuid, Catalog>()
   #announcedLoad = 0
@@ -50,7 +50,7 @@ export class Announcements {
     this.#channel = channel
     this.#lyre = scope.lyre
     scope.on(scope.lyre, 'stop', () => this.#stopTimer())
-    // Raise the problem again, because it expires after a minute, and a new peer such as `lyre status` has to see it.
+    // Recheck our right to serve when a peer enters: the problem expires after a minute, and a new peer such as `lyre status` must see it.
     if (rights.hasDevices) scope.on(scope.lyre, 'enter', () => this.checkOwn())
   }
 
@@ -77,7 +77,7 @@ export class Announcements {
         const methods = this.catalogOf(peer.uuid)?.services.get(name)?.methods
         return methods ? [[name, methods] as const] : []
       })
-      // Without a prototype, a service with a name such as `constructor` finds nothing there.
+      // Remove the prototype, so that looking up a service named `constructor` does not find an inherited property.
       const methods = Object.setPrototypeOf(Object.fromEntries(listed), null)
       return services.length === 0 ? [] : [{ peer, services, methods }]
     })

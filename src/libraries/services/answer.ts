@@ -6,9 +6,9 @@ import { ValueStream } from './value-stream.ts'
 export interface AnswerSink {
   /** The method returns a stream. */
   begin(): void
-  /** Calls back when the application waits for a value. */
+  /** Announces that a value is available. `wanted` is called once the application waits for it. */
   offer(wanted: () => void): void
-  /** @param taken has to be called when the application takes the value. */
+  /** Adds a value to the stream. @param taken must be called when the application consumes the value. */
   push(value: unknown, taken: () => void): void
   /** The end of a stream. */
   end(): void
@@ -40,7 +40,7 @@ export class AnswerFiller implements AnswerSink {
   #resolve!: Settle
   #reject!: Settle
   #stream: ValueStream<unknown> | undefined
-  /** Passes the result or the error to a loop that begins after it arrived. */
+  /** Replays the result or error into a `for await` loop that starts after the call has ended. */
   #repeat: ((stream: ValueStream<unknown>) => void) | undefined
   /** Called if a loop over the values is left before the end. */
   left: (() => void) | undefined
@@ -62,7 +62,7 @@ export class AnswerFiller implements AnswerSink {
   }
 
   begin(): void {
-    // `await one.level()` gives the stream itself.
+    // Resolve with the stream, so that awaiting the call of a streaming method also gives something to iterate over.
     this.#resolve(this.open())
   }
 

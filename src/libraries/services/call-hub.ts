@@ -43,7 +43,7 @@ const TURN_MS = 10
 /** The hub of a node. It is created at the first use of services. */
 export const hubOf = perNode((lyre) => new Hub(lyre))
 
-/** As hubOf(), for a node that calls. Until it serves something, all() on other nodes does not wait for it. */
+/** Like hubOf(), for making calls. If the node serves nothing, it is marked idle, so that all() on other nodes does not wait for it. */
 export const callerHubOf = perNode((lyre) => {
   const hub = hubOf(lyre)
   if (hub.runner.services.size === 0) listsOf(lyre).setIdle(CALLS_CHANNEL, true)
@@ -64,7 +64,7 @@ export class Hub {
   readonly #caller: Caller
   readonly #callee: Callee
   readonly #announcements: Announcements
-  /** Peers whose queues are long. Calls for them wait. */
+  /** The peers whose send queues are congested. Calls to them are held back. */
   readonly #slowPeers: SlowPeers
   readonly #timer: ResettableTimer
   readonly #watchers = new Set<() => void>()
@@ -142,7 +142,7 @@ export class Hub {
     this.#callee.serve(entry.name, single)
   }
 
-  /** Serves it no longer. */
+  /** Stops serving a service. */
   withdraw(service: string): void {
     this.#callee.withdraw(service)
     this.#announcements.delete(service)
@@ -155,7 +155,7 @@ export class Hub {
     return call
   }
 
-  /** The arguments of a held call are valid. */
+  /** Releases a call that was held for asynchronous validation, now that its arguments have proved valid. */
   release(call: OutgoingCall): void {
     this.#caller.release(call, this.lyre.clock.now())
     this.#arm()
@@ -188,7 +188,7 @@ export class Hub {
     return this.#announcements.servers()
   }
 
-  /** A peer, also if it has just exited. */
+  /** Looks up a peer, including the one whose exit is being handled. */
   peer(uuid: Uuid): Peer | undefined {
     return this.lyre.peer(uuid) ?? (this.#exiting?.uuid === uuid ? this.#exiting : undefined)
   }
@@ -212,7 +212,7 @@ export class Hub {
     for (const callback of this.#watchers) callback()
   }
 
-  /** Parses a message only if its size allows that. */
+  /** Handles an incoming message. It is measured first, and parsed only if it is within the limits. */
   #receive(peer: Peer, content: Frames): void {
     const { uuid } = peer
     const head = measureCallMessage(content)
@@ -265,7 +265,7 @@ export class Hub {
     this.#arm()
   }
 
-  /** Answers a call that arrives, if a right is missing (calls.md 6). */
+  /** Refuses an incoming call if the caller or this node lacks a right (calls.md 6). @returns whether the call was refused. */
   #refuses(peer: Peer, call: CallerMessage & { readonly type: 'call' }): boolean {
     const { rights } = this
     if (!rights.hasDevices) return false
@@ -280,7 +280,7 @@ export class Hub {
     return true
   }
 
-  /** Warns of missing rights for a call that is about to leave. It ends the call only if its callee cannot check it (calls.md 6). */
+  /** Warns of missing rights for an outgoing call. Fails it locally only if the callee has no device key to check them (calls.md 6). */
   #holdsBack(uuid: Uuid, { id, request }: OutgoingCall): boolean {
     const { rights, lyre } = this
     const peer = rights.hasDevices ? lyre.peer(uuid) : undefined
@@ -333,12 +333,12 @@ export class Hub {
 
   #handleCalleeChange(): void {
     this.#announcements.handleLoad(this.#callee.running)
-    // A call may have got the lock of a `oneAtATime` method.
+    // A waiting call may now be ready, because it has acquired the lock of a `oneAtATime` method.
     if (this.#callee.isReady) this.#startSoon()
     this.#arm()
   }
 
-  /** Starts calls after everything that has arrived was read, because a cancellation may be behind its call. */
+  /** Starts calls only after all pending input has been read, because a call's cancellation may already be queued behind it. */
   #startSoon(): void {
     if (this.#isStarting) return
     this.#isStarting = true
@@ -358,7 +358,7 @@ export class Hub {
       break
     }
     this.#announcements.handleLoad(this.#callee.running)
-    // A call may wait for a cancelled one now.
+    // Rearm the timer, because a call may now be blocked behind a cancelled one.
     this.#arm()
   }
 

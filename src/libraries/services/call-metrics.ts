@@ -19,7 +19,7 @@ export type CallOutcome =
 const METHODS_MAX = 256
 const BOUNDS_MS = [1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 30_000]
 
-/** For calls whose names a peer has made up. */
+/** The labels for counting calls whose service and method names come unchecked from a peer. */
 export const NAMELESS = { service: '', method: '' } as const
 
 type Counts = Map<CallOutcome, number>

@@ -9,7 +9,10 @@ import { type Actor, type Lyre, Rights, type Scope } from '../kit.ts'
 
 type Method = Pick<CallRequest, 'service' | 'method'>
 
-/** Its methods return undefined if something is allowed, and otherwise the text that names the missing rule. They also warn. */
+/**
+ * Checks the rights for calls. The refusal methods return undefined if allowed. Otherwise they warn, and return a text that names the
+ * missing rule.
+ */
 export class CallRights {
   /** Without a device key, everything is allowed. */
   readonly hasDevices: boolean
@@ -45,7 +48,7 @@ export class CallRights {
     return this.#rights.refusal(server, 'serve', service)
   }
 
-  /** A peer announces its services, or exits with none. @returns those that it may serve. */
+  /** Called with a peer's announced services, or with none when it exits. @returns the services that the peer has the right to serve. */
   filterAllowed(peer: Peer, services: readonly string[]): readonly string[] {
     if (!this.hasDevices) return services
     const mayServe = (service: string): boolean => this.#rights.allows(peer, 'serve', service)
@@ -55,7 +58,7 @@ export class CallRights {
     return services.filter(mayServe)
   }
 
-  /** Why a peer does not get a call, although it announces the service and the caller would take it. */
+  /** If a peer matches the request and announces the service, but lacks the right to serve it, returns the text of that refusal. */
   refusalOfServers({ service, uuid: only, name }: CallRequest): string | undefined {
     for (const [uuid, services] of this.#refused) {
       const peer = this.#lyre.peer(uuid)

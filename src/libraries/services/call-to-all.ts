@@ -33,7 +33,7 @@ export class CallToAll {
   readonly #isPatient: boolean
   /** The running wait for all nodes. */
   #syncWait: Promise<void> | undefined
-  /** The result of a wait that found no server. */
+  /** Set if the wait for all nodes has ended without finding a server. */
   #emptyResult: Synced | undefined
 
   constructor(
@@ -62,7 +62,7 @@ export class CallToAll {
     this.#search = scope
     scope.own(() => {
       this.#search = undefined
-      // Each running call reports the abort by itself.
+      // Report the abort only if no call is running, because each running call reports it itself.
       if (signal?.aborted && this.#calls.size === 0) this.replies.fail(signal.reason)
     })
     if (scope.isClosed) return
@@ -88,7 +88,7 @@ export class CallToAll {
     }
     this.#syncWait ??= this.#hub.serverSync.take(this.#target.timeoutMs, Math.max(0, leftMs)).then(
       end,
-      // The node has stopped, which each running call reports by itself.
+      // The wait rejects if the node stops. Just end the search, because each running call reports the stop itself.
       () => end({ isComplete: true, missing: [] }),
     )
   }

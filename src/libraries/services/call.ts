@@ -32,13 +32,13 @@ export class Call implements CallReceiver {
   #isStream = false
   #stopListening: (() => void) | undefined
   #stopWatching: (() => void) | undefined
-  /** Whether a validator runs, or the application has not taken a value. Later steps wait, so that nothing overtakes that. */
+  /** Whether a validator is running, or the application has yet to consume a value. Later steps are queued meanwhile, to keep the order. */
   #isWaiting = false
   #steps: Queue<() => void> | undefined
   /** Values that have arrived, and that the application has not taken. */
   #untakenCount = 0
   #untakenBytes = 0
-  /** Values that the application has taken, and that the peer does not know of. */
+  /** How many values the application has consumed since we last acknowledged values to the peer. */
   #takenCount = 0
   #takenBytes = 0
 
@@ -53,7 +53,7 @@ export class Call implements CallReceiver {
   start(args: readonly unknown[]): void {
     if (!this.#listen()) return
     try {
-      // The peer validates the arguments itself, so it gets them as they are.
+      // Validate only to fail early. The original arguments are sent, because the peer runs the validator itself.
       const valid = validate(this.#target.options.arguments, args, 'arguments')
       const isHeld = isPromise(valid)
       if (isHeld) {
@@ -176,7 +176,7 @@ export class Call implements CallReceiver {
       (error) => this.#refuse(error),
     )
     if (!this.#listen() || this.#isStream) return
-    // The Caller has ended the call, so the timeout and the node's stop have to be watched here while the validator runs.
+    // The Caller considers the call finished, so watch the timeout and the node's stop here while the result validator runs.
     const { lyre } = this.#hub
     const leftMs = this.#beganAt + this.#target.timeoutMs - lyre.clock.now()
     const cancel = lyre.clock.schedule(leftMs, () =>
@@ -198,7 +198,7 @@ export class Call implements CallReceiver {
     }
   }
 
-  /** Queues the last step. The application may never read the stream, so the abort listener must not keep its values in memory. */
+  /** Queues the final step. Without a result validator, it also removes the abort listener, which would keep an unread stream in memory. */
   #runLast(step: () => void): void {
     if (this.#target.options.result === undefined) this.#stopListening?.()
     this.#runInOrder(step)
@@ -214,7 +214,7 @@ export class Call implements CallReceiver {
     return !signal.aborted
   }
 
-  /** A validator has refused something, or has thrown an error of its own, which stays as it is. */
+  /** Fails the call after a validation error. An error that the validator itself has thrown is passed on unchanged. */
   #refuse(error: unknown): void {
     if (error instanceof CallError && error.service === undefined) this.#fail(error)
     else if (this.#end('failed')) this.#sink.fail(error)
@@ -227,7 +227,7 @@ export class Call implements CallReceiver {
     )
   }
 
-  /** Cancels the call if a peer still has it. @returns false if it has ended before. */
+  /** Ends the call, and cancels it at the peer if it still runs there. @returns false if it had already ended. */
   #end(outcome: CallOutcome): boolean {
     if (this.#isOver) return false
     this.#isOver = true

@@ -28,7 +28,7 @@ export class CallError extends LyreError {
   readonly service: string | undefined
   /** The name of the method. */
   readonly method: string | undefined
-  /** The peer that had the call. */
+  /** The peer that the call was sent to. */
   readonly peer: Peer | undefined
 
   constructor(code: string, message: string, peer?: Peer) {
@@ -46,7 +46,7 @@ export interface CallOrigin {
   readonly site: CallSite
 }
 
-/** Adds the call to an error of Lyre: as fields, in its stack, and in its message unless that names the call already. */
+/** Adds the service, method and peer to a Lyre error: as fields, in its stack, and in its message unless that already names them. */
 export function withOrigin(error: Error, { request, peer, site }: CallOrigin): Error {
   const { service, method, isExact } = request
   const what = `${service}.${method}`

@@ -62,7 +62,7 @@ export class Runner {
   readonly #changed: () => void
   readonly #failures: HandlerFailures
   readonly #order = new ValidationOrder()
-  /** Weak, because the callee forgets a call whose handler never returns. */
+  /** The running calls. A WeakMap, so that an entry is freed when the callee drops a call whose handler never returns. */
   readonly #runs = new WeakMap<IncomingCall, Run>()
 
   /** @param changed called when the callee may have a call to start, or a new timeout. */
@@ -81,7 +81,7 @@ export class Runner {
     Context.abort(run.context)
     run.wake?.()
     if (!this.#order.has(call)) return
-    // Deferred, because the calls behind it may be cancelled next.
+    // Defer releasing the calls queued behind this one, because they may be about to be cancelled too.
     this.#lyre.clock.defer(() => this.#order.settle(call, () => this.#finish(run, { type: 'end' })))
   }
 
@@ -220,7 +220,7 @@ export class Runner {
     }
   }
 
-  /** Wrong arguments are the fault of the caller, so the serving program only learns of a validator that throws. */
+  /** Answers a call whose validation failed. Invalid arguments are the caller's fault, so only a validator that throws is reported. */
   #refuse(run: Run, error: unknown): void {
     if (error instanceof CallError) this.#finish(run, { type: 'error', ...describeError(error) })
     else this.#fail(run, error)
@@ -268,13 +268,13 @@ export class Runner {
     return failure ?? outcome
   }
 
-  /** Whether the caller reads slowly. Results that it cannot take yet would exceed the limits of its queue. */
+  /** Whether the caller reads slowly. If so, results have to wait, because sending them would overflow the queue to the caller. */
   #isCongested({ uuid }: IncomingCall): boolean {
     return this.#lyre.congested({ peer: uuid })
   }
 
   #drain({ call, context }: Run): Promise<void> {
-    // It rejects if the call is cancelled, which has nothing more to send, or if the node stops. Then the queue is gone as well.
+    // Ignore rejections: they mean that the call was cancelled or the node stopped, so there is nothing left to send.
     return this.#lyre.drained({ peer: call.uuid, signal: context.signal }).catch(() => {})
   }
 }

@@ -2,7 +2,10 @@
 
 import { leaveStream } from './handlers.ts'
 
-/** A stream of Node.js. Its iterator does not destroy it before the first next() or during one, and does not wait until it is closed. */
+/**
+ * A Node.js stream. Needs special care: its iterator's return() does not destroy it before the first next() or during a pending one, and
+ * does not wait for it to close.
+ */
 interface NodeStream {
   readonly closed?: boolean
   readonly destroyed?: boolean
@@ -18,7 +21,10 @@ interface WebStream {
 
 const DONE: IteratorResult<unknown> = { done: true, value: undefined }
 
-/** The last next() and return() both settle when the stream has cleaned up. return() never rejects, and is idempotent. */
+/**
+ * Iterates over a handler's stream. The final next() and return() settle only after the stream has cleaned up. return() is idempotent and
+ * never rejects.
+ */
 export class HandlerStream implements AsyncIterator<unknown> {
   readonly #iterator: AsyncIterator<unknown>
   readonly #nodeStream: NodeStream | undefined
@@ -29,7 +35,7 @@ export class HandlerStream implements AsyncIterator<unknown> {
   constructor(values: AsyncIterable<unknown>) {
     this.#iterator = isWebStream(values) ? readerOf(values) : values[Symbol.asyncIterator]()
     this.#nodeStream = isNodeStream(values) ? values : undefined
-    // Its iterator reports an error, but listens only from the first next() on.
+    // Prevent an unhandled `error` event: the stream's iterator reports errors, but only starts listening at the first next().
     this.#nodeStream?.on('error', () => {})
   }
 
@@ -61,7 +67,7 @@ export class HandlerStream implements AsyncIterator<unknown> {
     const left = leaveStream(this.#iterator)
     this.#nodeStream?.destroy()
     await Promise.all([left, untilClosed(this.#nodeStream)])
-    // An iterator without return() works until its next() settles.
+    // An iterator without return() cannot be interrupted, so wait for its pending next().
     if (this.#iterator.return === undefined) await this.#pending?.catch(() => {})
     this.#endPending?.(DONE)
   }
@@ -81,7 +87,7 @@ function isNodeStream(values: object): values is NodeStream {
   return typeof destroy === 'function' && typeof on === 'function' && _readableState !== undefined
 }
 
-/** Waits only for a stream that is being destroyed, and that will report the end of that. */
+/** Waits for the `close` event of a stream that is being destroyed. Returns undefined if no such event is coming. */
 function untilClosed(stream: NodeStream | undefined): Promise<void> | undefined {
   const isClosing = stream?.destroyed === true && stream.closed === false
   if (!isClosing || stream._readableState?.emitClose === false) return undefined

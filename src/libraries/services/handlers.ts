@@ -94,7 +94,7 @@ export function invoke(
   return handler.apply(handlers, argumentsFor(handler.length, given, context))
 }
 
-/** Runs code of a handler, so that callContext() works in it. Programs that use only service() do not pay for that. */
+/** Runs handler code so that callContext() works inside it. Skipped for service() definitions, so that they avoid the overhead. */
 export function within<Result>(
   { service, contexts }: ServedService,
   context: CallContext,
@@ -104,8 +104,8 @@ export function within<Result>(
 }
 
 /**
- * A handler of service() gets the context in the last of its parameters, if the caller has not filled them all. No argument of a peer
- * may pass for the context of a handler that expects one there.
+ * Builds the arguments for a service() handler. The context goes into its last parameter, unless the caller has filled all parameters.
+ * @throws CallError if an argument from the peer could be mistaken for the context.
  */
 function argumentsFor(parameterCount: number, args: unknown[], context: CallContext): unknown[] {
   const contextAt = Math.max(0, parameterCount - 1)
@@ -130,7 +130,7 @@ export function isStream(value: unknown): value is AsyncIterable<unknown> {
   return typeof iterate === 'function'
 }
 
-/** Ends the iterator of a handler. It has no caller any more, so its errors reach none. */
+/** Ends a handler's iterator. Errors are ignored, because no caller is left to receive them. */
 export async function leaveStream(iterator: AsyncIterator<unknown>): Promise<void> {
   try {
     await iterator.return?.()

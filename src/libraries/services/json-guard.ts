@@ -17,20 +17,20 @@ const HEAVY_VALUES = 1_024
 /** A value of a stream that has arrived and is not parsed. */
 export interface UnreadValue {
   readonly bytes: number
-  /** Whether it takes much more memory once it is parsed. */
+  /** Whether the value will use much more memory once it is parsed. */
   readonly isHeavy: boolean
   /** @throws CallError if it exceeds a limit or is unreadable. */
   read(): unknown
 }
 
-/** The limit that JSON exceeds, and how to raise it. Undefined if there is none. @param who the node whose limit it is. */
+/** Describes the limit that the JSON exceeds, and how to raise it. Undefined if it fits. @param who the node that has this limit. */
 export function excessOf(json: JsonSize, bytesMax: number, who: string): string | undefined {
   const excess = jsonExcess(json, bytesMax)
   if (excess === undefined || json.depth > JSON_DEPTH_MAX) return excess
   return `${excess}; pass large data as a Uint8Array, or raise limits.jsonBytesMax of ${who}`
 }
 
-/** The limit of one node. */
+/** Enforces one node's `limits.jsonBytesMax` on call messages. */
 export class JsonGuard {
   readonly #bytesMax: number
   readonly #name: string
@@ -50,13 +50,13 @@ export class JsonGuard {
 
   /** @throws UsageError if a message of this node exceeds the limit. */
   check(content: Frames): void {
-    // Short JSON cannot be deep, and its receiver measures it anyway.
+    // Skip the check for short messages: they cannot be nested too deeply, and the receiver measures them anyway.
     if (bytesOf(content) <= JSON_DEPTH_MAX) return
     const problem = this.problemOf(measureCallMessage(content) as CallHead)
     if (problem !== undefined) throw new UsageError(problem)
   }
 
-  /** Keeps a value of a stream for later. */
+  /** Wraps a received stream value, so that it is parsed only when it is read. */
   keep(content: Frames, head: CallHead): UnreadValue {
     const read = (): unknown => {
       const problem = this.problemOf(head)

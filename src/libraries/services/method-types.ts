@@ -15,8 +15,8 @@ export interface MethodOptions {
 }
 
 /**
- * A type without what validators often state differently: literals, brands, `readonly`, and whether a property is optional. Deeper
- * levels are not compared, so that recursive types end.
+ * Loosens a type by erasing the details in which validators often differ: literals, brands, `readonly` and optional properties. The depth
+ * is limited, so that recursive types terminate.
  */
 export type Roughly<Type, Levels extends 0[] = []> = unknown extends Type
   ? unknown
@@ -44,8 +44,8 @@ export type Roughly<Type, Levels extends 0[] = []> = unknown extends Type
                 }
 
 /**
- * A validator that accepts more than a type. Only `then()` of its promise has its output as a parameter. The `symbol` makes the compiler
- * compare that parameter in both directions, which it does not do for a plain callback.
+ * Matches a validator whose output is wider than `Type`. It compares through `then()` of the validator's promise, the only place where the
+ * output is a parameter. The `symbol` makes the compiler compare that parameter bivariantly, unlike that of a plain callback.
  */
 export interface WiderValidator<Type> {
   readonly '~standard': {
@@ -100,7 +100,7 @@ export interface MethodSchemas extends MethodOptions {
   readonly stream?: boolean | undefined
 }
 
-/** The methods of inferService(). The compiler names an option that does not exist, and a `stream` whose value it does not know. */
+/** The methods of inferService(). Gives a readable compile error for an unknown option, and for a `stream` that is typed as `boolean`. */
 export type ServiceSchemas<Schemas> = {
   readonly [Name in keyof Schemas]: MethodSchemas & {
     readonly [Option in Exclude<keyof Schemas[Name], keyof MethodSchemas> &

@@ -28,7 +28,7 @@ type SharedOptions = {
 /** Makes one call. */
 type Start = (target: CallTarget, args: readonly unknown[], site: CallSite) => unknown
 
-/** `await`, loggers and test runners call these on any object, so they are no methods of a service. */
+/** Names that are never treated as service methods, because `await`, loggers and test runners call them on any object. */
 const PROBED: ReadonlySet<string> = new Set(['then', 'asymmetricMatch'])
 /**
  * pino reads these properties in this order to detect an HTTP request or response, and would then call methods of one. A service may have

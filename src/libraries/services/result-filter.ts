@@ -7,12 +7,12 @@ import { CallError } from './errors.ts'
 
 /** The keys that lead to a field. All items of an array have the same path. */
 type Path = readonly string[]
-/** It yields values to validate, and gets the results. */
+/** A generator that yields values to validate, and is resumed with each validation result. */
 type Search = Generator<unknown, unknown, SchemaResult<unknown>>
 
 /**
- * The result without the fields that make no difference to its validator.
- * @throws CallError if it is invalid, because the validator then does not say which fields it strips.
+ * Returns `value` without the fields that do not affect the validator's output.
+ * @throws CallError if `value` is invalid, because the validator then does not reveal which fields it strips.
  */
 export function withoutStripped(schema: StandardSchema, value: unknown, isExact: boolean): unknown {
   if (typeof value !== 'object' || value === null) return value
@@ -44,18 +44,18 @@ function* searchIn(given: object, isExact: boolean): Search {
   return without(value, needless)
 }
 
-/** The caller validates what the encoding has made of a result, such as the result of `toJSON()`. */
+/** Encodes and decodes a result, to get the value that the caller will validate, for example after `toJSON()`. */
 function asReceived(value: object, isExact: boolean): unknown {
   try {
     const message = decodeCallMessage(encodeCallMessage({ type: 'value', id: 0, value, isExact }))
     return message?.type === 'value' ? message.value : value
   } catch {
-    // It cannot be sent either.
+    // Return the value unchanged: if it cannot be encoded, sending it will fail anyway.
     return value
   }
 }
 
-/** The fields that the output lacks, each before the fields inside it. */
+/** The paths of the fields that are in `value` but not in `output`, parents before children. */
 function missingPaths(value: unknown, output: unknown, path: Path): Path[] {
   if (Array.isArray(value)) {
     return value.flatMap((item, index) => missingPaths(item, Object(output)[index], path))

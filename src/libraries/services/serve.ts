@@ -38,7 +38,7 @@ export type Handlers<Methods> = { readonly [Name in keyof Methods]: Handler<Meth
 
 /** A service that this node serves. */
 export interface Serving extends Closable {
-  /** Serves it no longer. Calls that run may end. */
+  /** Stops serving. Calls that are already running are allowed to finish. */
   close(): void
   /** The same as close(). */
   stop(): void

@@ -9,10 +9,10 @@ import { CALLS_CHANNEL } from '../../../protocol/services/calls.ts'
 import { type Channel, type Lyre, listsOf, type Scope } from '../kit.ts'
 
 const GROUP = groupOfChannel(CALLS_CHANNEL)
-/** How long a result is reused while the peers stay the same. A new node that only this one cannot reach causes no event here. */
+/** How long a sync result is reused while the peers stay the same. It must expire: a new node that we cannot reach causes no event. */
 const REUSE_MS = 2_000
 
-/** Whether one node knows all servers. */
+/** Tracks whether this node has heard from all servers. */
 export class ServerSync {
   readonly #lyre: Lyre
   readonly #channel: Channel
@@ -20,18 +20,18 @@ export class ServerSync {
   readonly #spread: () => void
   /** The running waits, by the timeout of their calls. */
   readonly #waits = new Map<number, Promise<Synced>>()
-  /** Peers whose announcement would have arrived by now. */
+  /** The peers that have answered a sync, so that any announcement from them has already arrived. */
   readonly #heard = new Set<Uuid>()
   /** Until when the last complete result holds. */
   #currentUntil = Number.NEGATIVE_INFINITY
-  /** How often the peers have changed. */
+  /** Counts peer changes, to detect one that happens during a wait. */
   #changeCount = 0
-  /** Whether a search of this start has ended. */
+  /** Whether a search for nodes has finished since the node started. */
   #hasListened = false
-  /** Until when the first burst of calls waits for more servers to spread over. Undefined before that burst. */
+  /** Until this time, the first burst of calls waits for more servers, to balance the load across them. Undefined before that burst. */
   #spreadsUntil: number | undefined
 
-  /** @param handlers `spread`: the calls that waited for more servers can go. */
+  /** @param handlers `spread` is called when the calls that waited for more servers may be sent. */
   constructor(
     scope: Scope,
     channel: Channel,
@@ -90,10 +90,10 @@ export class ServerSync {
       const timeoutMs = Math.min(request.findMs, request.timeoutMs / 4)
       this.#spreadsUntil = now + timeoutMs
       const wait = listsOf(this.#lyre).sync({ group: GROUP, listens: 'never', timeoutMs })
-      // A stop fails the calls by itself.
+      // Ignore the rejection: it means that the node has stopped, which fails the calls anyway.
       wait.then(() => this.#endSpread()).catch(() => {})
     }
-    // The call keeps at least half of its time for the server.
+    // Wait only if at least half of the call's remaining time is then left for the server.
     return now < this.#spreadsUntil && 2 * this.#spreadsUntil - now <= timeoutAt
   }
 
@@ -104,7 +104,7 @@ export class ServerSync {
 
   async #wait(timeoutMs: number): Promise<Synced> {
     const changeCount = this.#changeCount
-    // A node that has been listening since its last search need not listen again, which would delay its calls by seconds.
+    // After the first search, count the listening time from the node's start. Listening anew would delay calls by seconds.
     const listens = this.#hasListened ? 'start' : 'now'
     const synced = await listsOf(this.#lyre).sync({ group: GROUP, listens, timeoutMs })
     const missing = new Set(synced.missing.map(({ uuid }) => uuid))

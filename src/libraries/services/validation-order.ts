@@ -18,7 +18,7 @@ export class ValidationOrder {
     return this.#held.has(call)
   }
 
-  /** Acts at once, or after all earlier calls. */
+  /** Runs `act` at once, or after the earlier calls from the same caller to the same service. */
   pass(call: IncomingCall, act: () => void): void {
     const queue = this.#queues.size === 0 ? undefined : this.#queues.get(keyOf(call))
     if (queue === undefined) act()

@@ -8,7 +8,7 @@ interface Item<Value> {
   readonly taken: (() => void) | undefined
 }
 
-/** An iterator over values that arrive. Leaving its loop ends what sends them. */
+/** An async iterator over values that are pushed into it. Leaving the loop early cancels the producer. */
 export class ValueStream<Value> implements AsyncIterableIterator<Value> {
   readonly #left: () => void
   readonly #items = new Queue<Item<Value>>()
@@ -30,7 +30,7 @@ export class ValueStream<Value> implements AsyncIterableIterator<Value> {
     this.#settle()
   }
 
-  /** Calls back when the loop waits for a value. */
+  /** Announces that a value is available. `wanted` is called once the loop waits for it. */
   offer(wanted: () => void): void {
     this.#offers.push(wanted)
     this.#settle()

@@ -27,7 +27,7 @@ export type ContextOptions = Partial<Omit<Context, 'maxSocketsLimit'>> & {
 
 const SOCKETS_MAX = 65_535
 const contextStates = new WeakMap<Context, ContextState>()
-/** For each context without a node, its separate state in each simulated process. */
+/** For each context created without a node: its state in each simulated process, so that those processes share no sockets. */
 const simulated = new WeakMap<Context, WeakMap<object, ContextState>>()
 
 /** A group of sockets that share the names of `inproc` and a ZAP handler. Most programs need only the default one, `context`. */
@@ -71,7 +71,7 @@ export function contextStateOf(context: Context): ContextState {
   if (byProcess === undefined || lyre === undefined) return found
   let own = byProcess.get(lyre)
   if (own === undefined) {
-    // It gets no node for `lyre://` names, because it would have none outside the simulation either.
+    // Pass no node for `lyre://` names, because this context would have none outside the simulation either.
     own = createContextState(hostOf(socketNodeOf(lyre) as SocketNode))
     Object.assign(own.settings, found.settings)
     byProcess.set(lyre, own)

@@ -3,7 +3,7 @@
 import { SocketError } from '../../../protocol/sockets/errors.ts'
 import type { CoreSocket } from './sockets/socket.ts'
 
-/** A WeakMap would take a lookup for each message. */
+/** The key of a Socket's CoreSocket. A symbol property, because a WeakMap would cost a lookup for each message. */
 const CORE = Symbol('core')
 
 export function setCore(socket: object, core: CoreSocket): void {

@@ -10,7 +10,10 @@ export type Message = typeof globalThis extends {
   ? NodeBuffer
   : Uint8Array
 
-/** One frame to send. `null` is an empty frame, and a number is sent as text. Do not change more than 128 bytes after sending them. */
+/**
+ * One frame to send. `null` is an empty frame, and a number is sent as text. A buffer of more than 128 bytes is not copied, so do not
+ * modify it after sending.
+ */
 export type MessageLike = ArrayBufferView | ArrayBuffer | SharedArrayBuffer | string | number | null
 
 const EMPTY = new Uint8Array(0)
@@ -39,7 +42,7 @@ export function frameOf(part: unknown): Uint8Array {
   return isMemory ? new Uint8Array(part as ArrayBuffer) : Buffer.from(String(part))
 }
 
-/** Replaces the frames in their array. Programs read `frame.buffer`, so that must not contain other messages. */
+/** Converts frames to Buffers in place. Each gets its own ArrayBuffer, because programs read `frame.buffer` directly. */
 export function messagesOf(frames: Frames): Message[] {
   for (let index = 0; index < frames.length; index++) {
     frames[index] = messageOf(frames[index] as Uint8Array)
@@ -49,7 +52,7 @@ export function messagesOf(frames: Frames): Message[] {
 
 function messageOf(frame: Uint8Array): Message {
   const { length } = frame
-  // A shorter frame may be a routing id, which its pipe still needs.
+  // Skip the copy if the frame fills its buffer. Short frames are always copied: one may be a routing id that its pipe still uses.
   if (length > IDENTITY_BYTES_MAX && length === frame.buffer.byteLength) {
     return Buffer.from(frame.buffer)
   }

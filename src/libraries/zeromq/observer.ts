@@ -27,7 +27,7 @@ export interface EventSubscriber {
   ): EventSubscriber
 }
 
-/** A program may never read its events, and a dialler without a peer has thirty each second. */
+/** The limit on unread events. A program may never read them, and a dialler without a peer produces thirty per second. */
 const UNREAD_MAX = 10_000
 const EMITTING =
   'Observer is in event emitter mode. After a call to events.on() it is not possible to read events with events.receive().'

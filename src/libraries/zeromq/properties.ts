@@ -80,7 +80,10 @@ export function checkOptions(options: unknown): void {
   }
 }
 
-/** Seals the instance, so that a misspelt option is a TypeError. So is `undefined`: a missing key variable must not switch off security. */
+/**
+ * Applies constructor options. A misspelt option throws a TypeError, because the instance is made non-extensible. The value `undefined`
+ * throws too, so that a missing key variable cannot switch off security.
+ */
 export function assignOptions(instance: object, options: object): void {
   Object.preventExtensions(instance)
   Object.assign(instance, options)

@@ -71,7 +71,10 @@ function choosing(
   })
 }
 
-/** Unlike in libzmq, `false` ends only this role. It would otherwise switch off the security that other options have chosen. */
+/**
+ * The option `plainServer` or `curveServer`. Unlike in libzmq, `false` has an effect only if this option was true, so that it cannot switch
+ * off the security that other options have chosen.
+ */
 function server(mechanism: 'PLAIN' | 'CURVE'): Option {
   const get = ({ settings }: CoreSocket): boolean =>
     settings.isServer && settings.mechanism === mechanism
@@ -86,7 +89,7 @@ function server(mechanism: 'PLAIN' | 'CURVE'): Option {
   })
 }
 
-/** An empty login also ends only its own role. */
+/** The option `plainUsername` or `plainPassword`. Clearing both switches off PLAIN on a client, but never another mechanism. */
 function login(name: 'plainUsername' | 'plainPassword'): Option {
   return choosing(text(name), ({ plainUsername, plainPassword, mechanism, isServer }) => {
     if (plainUsername.length + plainPassword.length > 0) {

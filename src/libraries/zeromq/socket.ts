@@ -56,7 +56,7 @@ export abstract class Socket {
   declare ipv6: boolean
   /** The time before the socket dials again, or -1 for never. Default: 100. */
   declare reconnectInterval: number
-  /** If it is longer than `reconnectInterval`, that time doubles with each failure up to this one. Default: 0. */
+  /** If this is above `reconnectInterval`, the reconnect delay doubles after each failure, up to this limit. Default: 0. */
   declare reconnectMaxInterval: number
   /** How long TCP may take to connect. Default: 0, as long as the system allows. */
   declare connectTimeout: number
@@ -181,7 +181,7 @@ export abstract class Socket {
     return coreOf(this).isWritable
   }
 
-  /** Accepts peers at an address such as `tcp://*:5555`, `ipc:///run/jobs` or `inproc://jobs`. Await it before the next one. */
+  /** Accepts peers at an address such as `tcp://*:5555`, `ipc:///run/jobs` or `inproc://jobs`. Await it before the next bind(). */
   bind(address: string): Promise<void> {
     return coreOf(this).bind(checkAddress(address))
   }
@@ -191,7 +191,7 @@ export abstract class Socket {
     coreOf(this).bindSync(checkAddress(address))
   }
 
-  /** Stops accepting peers at an address, and disconnects those that came there. */
+  /** Stops accepting peers at an address, and disconnects the peers that connected to it. */
   unbind(address: string): Promise<void> {
     return coreOf(this).unbind(checkAddress(address))
   }
@@ -215,7 +215,7 @@ export abstract class Socket {
     coreOf(this).close()
   }
 
-  /** The types that can send make this public. For the others, it rejects with `ENOTSUP`. */
+  /** Socket types that can send make this method public. On other types it rejects with `ENOTSUP`. */
   protected send(message: MessageLike | MessageLike[]): Promise<void> {
     return coreOf(this).send(framesOf(message))
   }

@@ -10,7 +10,7 @@ import {
 import type { Session } from '../session.ts'
 import type { ProxyNode } from './proxy-node.ts'
 
-/** After this many refused fields of a message, its further new fields are not tried: each refusal takes time. */
+/** After the proxy has refused this many fields of one message, the remaining new fields are skipped, because each refusal is slow. */
 const REFUSED_MAX = 8
 
 /** Where a value came from. */
@@ -26,7 +26,7 @@ interface Use {
   latest: Origin
   /** `short`: only the plain key is set. `long`: each topic sets its own key from longKeyOf() instead. `both`: both are set. */
   form: 'short' | 'both' | 'long'
-  /** The keys of the proxy that hold its values, with their origins. */
+  /** The proxy's keys, short or long, that hold the values for this key, each with its origin. */
   readonly proxyKeys: Map<string, Origin>
 }
 
@@ -35,7 +35,7 @@ export class DeviceValues {
   readonly #session: Session
   readonly #proxy: ProxyNode
   readonly #uses = new Map<string, Use>()
-  /** The last `model` and `id` in the payloads of a topic that have both. */
+  /** The sender (`model`, `channel` and `id`) and the topic of the last payload that had both `model` and `id`. */
   #identity: { readonly topic: string; readonly text: string } | undefined
 
   constructor(session: Session, proxy: ProxyNode) {
@@ -90,7 +90,7 @@ export class DeviceValues {
     return isSet
   }
 
-  /** Gives each topic of a key a long key, if they may be about different things (devices.md 1.6, 1.7). */
+  /** If two topics set the same key and may describe different things, gives each topic its own long key (devices.md 1.6, 1.7). */
   #separate(key: string, use: Use, origin: Origin): void {
     const { latest, form } = use
     if (form === 'long' || latest.source === origin.source) return
@@ -123,7 +123,7 @@ export class DeviceValues {
   }
 }
 
-/** Whether a value may be newer than a stored one. The broker stores only the latest retained message of a topic. */
+/** Whether the `held` value may be newer than the `stored` one. The broker keeps only the latest retained message of each topic. */
 function isNewer(held: Origin | undefined, stored: Origin): boolean {
   if (held === undefined || held.isStored) return false
   return !held.isRetained || !stored.isRetained || held.topic !== stored.topic

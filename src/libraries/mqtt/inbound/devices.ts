@@ -13,7 +13,7 @@ import type { ProxyNode } from './proxy-node.ts'
 
 /** The name of the proxy for inbound shouts, and the first part of the names of devices. */
 export const BROKER_NAME = 'mqtt'
-/** How many names of absent devices are kept, and of refused ones. */
+/** The size limit of each of the sets `#absent` and `#refused`. */
 const ABSENT_MAX = 4_096
 /** The longest topic whose name is remembered. A name is a substring of its topic, and keeps the whole topic in memory. */
 const ABSENT_TOPIC_MAX = 1_024
@@ -21,7 +21,7 @@ const ABSENT_TOPIC_MAX = 1_024
 interface Device {
   readonly proxy: ProxyNode
   readonly values: DeviceValues
-  /** The rules that its messages have matched. */
+  /** The rules that this device's messages have matched. */
   readonly rules: Set<DeviceRule>
   readonly timeout: ResettableTimer
 }
@@ -30,15 +30,15 @@ interface Device {
 export class Devices {
   readonly #session: Session
   readonly #proxies: Proxies
-  /** By the name at the broker, as in `#absent`. */
+  /** The present devices, keyed by the name in their topics. */
   readonly #devices = new Map<string, Device>()
   /** The devices that have reported themselves offline. */
   readonly #absent = new Set<string>()
-  /** The same for gateways, with the rules of their devices. */
+  /** The gateways that have reported themselves offline, each with the rules of the devices behind it. */
   readonly #absentGateways = new Map<DeviceRule, DeviceRule[]>()
   /** The devices that were refused because of `proxiesMax`. */
   readonly #refused = new Set<string>()
-  /** Whether the first stored messages have arrived. Those come in any order. */
+  /** Whether the initial retained messages have all arrived. They come in any order, so proxies start only afterwards. */
   #isSettled = false
 
   constructor(session: Session, proxies: Proxies) {
@@ -79,7 +79,7 @@ export class Devices {
     if (type === 'cleared') this.#clear(node, message.topic)
     else if (type === 'offline') this.#markAbsent(node, message)
     else {
-      // A later stored `online` repairs a message that the broker has dropped.
+      // A live message shows that the device is back. So does a stored `online` after startup, which replaces a dropped live message.
       if (!isStored || (type === 'online' && this.#isSettled)) this.#absent.delete(node)
       const former = this.#devices.get(node)
       this.#update(rule, message, report, isStored && !this.#isSettled)
@@ -114,7 +114,7 @@ export class Devices {
     }
   }
 
-  /** A device that enters gets what the broker has retained of it, as it would from a bridge that starts. */
+  /** Reads the retained messages of a device that has just entered, so that it has the same values as after a start of the bridge. */
   async #readDevice(node: string): Promise<void> {
     const reads = this.#session.settings.devices.map((rule) => {
       const levels = rule.role === 'values' ? withNode(rule.levels, node) : undefined
@@ -127,7 +127,7 @@ export class Devices {
     const following = this.#session.follow(filter, (message) => {
       const report = message.isStored ? this.#decode(rule, message) : undefined
       if (report?.type === 'values' || report?.type === 'online') {
-        // This may be a copy of the message by which the device has entered, so it replaces nothing.
+        // Do not overwrite live values: this may be a retained copy of the message that made the device enter.
         this.#update(rule, { ...message, isRetained: false }, report, true)
       }
     })

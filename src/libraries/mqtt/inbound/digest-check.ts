@@ -18,7 +18,7 @@ import type { Following, Repair, Session } from '../session.ts'
 const REQUESTS_MAX = 3
 const PAUSE_MS = 600_000
 
-/** What this bridge has of a linked site. */
+/** This bridge's copy of a linked site's state. */
 export interface Holdings {
   readonly roster: SiteRoster
   /** The statuses and the infos. */
@@ -34,7 +34,7 @@ export class SiteCheck {
   readonly #holdings: Holdings
   /** The digest parts for which a resend was requested, and that have not matched since. */
   readonly #requests = new Map<number, { readonly count: number; readonly at: number }>()
-  /** The parts that are being read. */
+  /** The digest parts whose messages are being reread from the broker. */
   readonly #busy = new Set<number>()
 
   constructor(session: Session, site: string, holdings: Holdings) {
@@ -43,7 +43,10 @@ export class SiteCheck {
     this.#holdings = holdings
   }
 
-  /** @param isStored whether values may have changed since the digest was made. */
+  /**
+   * Compares a site's digest with ours, and repairs the parts that differ.
+   * @param isStored whether the digest is a retained message, so that values may have changed since.
+   */
   compare(theirs: Digest | undefined, isStored: boolean): void {
     const mine = this.#digest()
     const now = this.#session.lyre.clock.now()

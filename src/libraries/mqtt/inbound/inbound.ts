@@ -1,4 +1,4 @@
-// All that enters a site from the broker through proxies: shouts, devices, and the nodes of linked sites.
+// Starts everything that enters a site from the broker through proxies: shouts, devices, and the nodes of linked sites.
 // Spec: sites.md.
 
 import { decodeShout } from '../../../../protocol/mqtt/payloads.ts'
@@ -10,7 +10,7 @@ import { Neighbours } from './local-duplicates.ts'
 import { Proxies } from './proxies.ts'
 import { RemoteCalls } from './remote-calls.ts'
 
-/** Subscribes to all that the options list. The proxies exit at the end of the session. */
+/** Subscribes to the groups, devices and sites that the options list. The proxies exit at the end of the session. */
 export const startInbound: Part = (session) => {
   const { groups, devices, sites } = session.settings
   const proxies = new Proxies(session)

@@ -24,7 +24,7 @@ export interface StatusHandlers {
 /** The status of one linked site, for one session. */
 export class LinkStatus {
   isOnline = false
-  /** See SiteStatus. */
+  /** False if MQTT 5 properties are lost on the way from the site, as between brokers joined by MQTT 3.1.1. */
   hasProperties = true
   readonly #session: Session
   readonly #site: string

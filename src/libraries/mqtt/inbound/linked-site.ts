@@ -21,7 +21,7 @@ export interface SharedBySites {
   readonly neighbours: Neighbours
 }
 
-/** How much later than another bridge on the same network this one may see a node enter or exit. */
+/** The most by which this bridge may lag behind another bridge on the same network in seeing a node enter or exit. */
 const DOUBT_MS = 5_000
 
 /** A site that this bridge links, for one session. */
@@ -35,7 +35,7 @@ export class LinkedSite {
   readonly #local = new Set<string>()
   /** The nodes whose proxies are delayed because they may turn out to be local, each with the function that cancels its timer. */
   readonly #doubtful = new Map<string, () => void>()
-  /** The shouts of those nodes, by the names of their proxies. Local nodes may have got them directly. */
+  /** The buffered shouts of the nodes in `#doubtful`, by proxy name. Held back because local nodes may have received them directly. */
   readonly #undecided: HeldShouts
   readonly #status: LinkStatus
   readonly #check: SiteCheck
@@ -147,7 +147,7 @@ export class LinkedSite {
     const info = isWanted ? this.#roster.infoOf(node) : undefined
     if (isLocal) this.#shared.proxies.takeShouts(this.#nameOf(node))
     const remote = this.#present.get(node)
-    // A node is published as offline only when its own site has stopped keeping its values (mqtt.md 2.6).
+    // If the node is offline, delete its `keepMs` values: its own site publishes `offline` only after dropping them (mqtt.md 2.6).
     if (!this.#roster.isOnline(node)) remote?.proxy.takeBackKept()
     if (remote && (remote.origin.uuid !== info?.uuid || remote.proxy.isLeaving))
       this.#remove(remote)

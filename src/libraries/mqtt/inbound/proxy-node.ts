@@ -27,7 +27,7 @@ export class ProxyNode {
   readonly lyre: Lyre
   readonly #session: Session
   readonly #proxies: ProxyRegistry
-  /** The wait for its peers, or the pause after a failed start. It may outlast the session. */
+  /** Owns the wait for the proxy's peers, or the pause after a failed start. This scope may outlast the session. */
   readonly #wait: Scope
   /** `waiting`: the previous proxy with its name still runs. `meeting`: it is connecting to its peers, and its shouts are buffered. */
   #state: 'new' | 'waiting' | 'starting' | 'meeting' | 'ready' | 'failed' | 'stopped' = 'new'
@@ -39,7 +39,7 @@ export class ProxyNode {
     this.lyre = session.lyre.createSibling({
       name,
       headers: { [BRIDGED_HEADER]: site },
-      // Peers then know that it replaces an earlier proxy, also one of a bridge that has lost power.
+      // A fixed identity tells peers that this proxy replaces an earlier one, even one from a bridge that has lost power.
       identity: JSON.stringify([BRIDGED_HEADER, site, name]),
       want: [],
       lightweight: true,
@@ -90,7 +90,7 @@ export class ProxyNode {
     { isTentative = false } = {},
   ): boolean {
     const { name } = this
-    // With Lyre's own keys, a proxy would run for leader, and offer files and feeds that it does not have.
+    // Refuse Lyre's own keys. They would make the proxy contend for leadership, and offer files and feeds that it does not have.
     if (key.startsWith(`${ROOT}/`)) {
       const text = `${name} lacks the value ${key.slice(0, 255)}: Lyre's own values below ${ROOT}/ hold only in their own network`
       this.#session.warn('mqtt-skipped', text, `values of ${name}`)

@@ -16,9 +16,9 @@ export interface Origin {
   readonly site: string
   readonly node: string
   readonly uuid: Uuid
-  /** The time on the clock of its bridge, if that is known. */
+  /** The current time on the clock of the remote site's bridge, if known. */
   time(): number | undefined
-  /** Whether the answer to a call can come back. */
+  /** Whether answers to calls can get back from the remote site. They need MQTT 5 properties. */
   canAnswer(): boolean
 }
 
@@ -30,7 +30,7 @@ export class RemoteNode {
   readonly #session: Session
   readonly #calls: RemoteCalls
   readonly #closeValues: () => void
-  /** By the name at the other site. `methods` is their list as JSON. */
+  /** The services that the proxy serves, by their names at the remote site. `methods` is the list of method names as JSON. */
   readonly #services = new Map<string, { readonly methods: string; readonly serving: Serving }>()
 
   /** Subscribes to the values of this node alone, so that absent nodes cost no memory and no traffic. */
@@ -92,7 +92,7 @@ export class RemoteNode {
     const handlers = Object.fromEntries(names.map((method) => [method, handlerOf(method)]))
     try {
       const definition = defineService<typeof handlers>(`${site}/${service}`)
-      // The caller gets each error, and the other site reports those of its handlers.
+      // Do not report errors here: the caller receives each one, and the remote site reports the failures of its own handlers.
       const serving = serve(lyre, definition, handlers, { onError() {} })
       this.#services.set(service, { methods: JSON.stringify(names), serving })
     } catch (error) {

@@ -1,5 +1,5 @@
-// The values of one node of a linked site. Together they are within a node's limits, but they arrive in any order, so one may come before
-// the change that frees capacity for it.
+// Applies the values of one linked node to its proxy. The full set fits a node's limits, but updates arrive in any order, so a value may be
+// refused until a later change frees capacity.
 // Spec: sites.md.
 
 import { type BridgedValue, decodeValue } from '../../../../protocol/mqtt/payloads.ts'
@@ -9,7 +9,7 @@ import type { Message } from '../session.ts'
 import type { ProxyNode } from './proxy-node.ts'
 
 const RETRY_MS = 500
-/** Several times what a node can have. */
+/** The memory budget for refused values that wait for a retry: several times what one node may hold. */
 const WAITING_BYTES_MAX = 524_288
 /** The approximate memory overhead of a waiting value, excluding its topic and its payload. */
 const OVERHEAD_BYTES = 512
@@ -35,7 +35,7 @@ export class RemoteValues {
 
   /** @param time as for decodeValue(). */
   handle(key: string, message: Message, time: number | undefined): void {
-    // A bridge makes this value for clients of the broker. No node has set it.
+    // Skip the value `lyre/problems`: the remote bridge generates it for MQTT clients, and the node itself never set it.
     if (key === PROBLEMS_KEY) return
     const proxy = this.#proxy
     const value = decodeValue(message, time)

@@ -33,7 +33,7 @@ export class HeldShouts {
   readonly #queues = new Map<string, Queue>()
   #bytes = 0
 
-  /** @param late is called when the first shout of a name has waited for `holdMs`. It has to call take(). */
+  /** @param late is called when the oldest shout for a proxy name has waited for `holdMs`. It must call take(). */
   constructor(session: Session, late: (name: string) => void, holdMs: number = HOLD_MS) {
     this.#session = session
     this.#holdMs = holdMs

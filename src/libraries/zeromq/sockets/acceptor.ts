@@ -14,7 +14,7 @@ export class Acceptor {
     this.#owner = owner
   }
 
-  /** @param address for events. */
+  /** Starts a session for an incoming stream. @param address the address to report in events. */
   accept(stream: Stream, address: string): StreamHandlers {
     const owner = this.#owner
     const session: Session = new Session(owner, {

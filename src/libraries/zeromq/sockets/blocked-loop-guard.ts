@@ -13,7 +13,7 @@ export const BLOCK_MS = 200
 export const LONG_BLOCK_MS = 1_000
 /** A timer samples the loop this often, because without traffic many short turns would look like a long one. */
 const PROBE_MS = 500
-/** The end of a stream comes one poll after its last bytes. Peers that keep sending must not prolong the wait. */
+/** The most polls to wait for, so that a busy sender cannot prolong the wait. A stream's EOF comes one poll after its last bytes. */
 const POLLS_MAX = 3
 /** The shortest time between two samples of the event loop's busy time. */
 const SAMPLE_MS = 5
@@ -21,20 +21,20 @@ const SAMPLE_MS = 5
 /** One wait for the event loop to poll after a long turn. */
 export interface Pause {
   readonly beganAt: number
-  /** How long the turn before it has lasted, at most. */
+  /** An upper bound on the length of the long turn that caused this pause. */
   readonly turnMs: number
 }
 
 /** The event loop, as the sockets of one context see it. */
 export class Polling {
-  /** Set from a long turn until the loop has read what has arrived meanwhile. */
+  /** Set after a long turn, until the event loop has read the input that arrived during that turn. */
   pause: Pause | undefined
-  /** Whether messages have to wait. A program that goes on sending ends this before the pause. */
+  /** Whether sends are held back. This ends before `pause` does if the program keeps sending without yielding. */
   isHolding = false
   readonly #host: SocketHost
   readonly #probe: Timer
   readonly #waiting = new Set<() => void>()
-  /** When the loop was last known to poll, and its busy time then. */
+  /** When the event loop was last known to poll for I/O. `#busyMs` is its busy time at that moment. */
   #polledAt = 0
   #busyMs = 0
   #pollCount = 0
@@ -49,7 +49,7 @@ export class Polling {
     })
   }
 
-  /** The context has its first socket, so the time before does not count. */
+  /** Starts measuring when the context gets its first socket. Earlier blocking is ignored. */
   start(): void {
     this.#reset()
     if (this.#host.busyMs !== undefined) this.#probe.set(deadlineOf(this.#host, PROBE_MS))
@@ -130,7 +130,10 @@ export class Polling {
     clock.defer(this.#endTurn)
   }
 
-  /** The first call may come before any poll, so it waits for another. A program that stays busy gets no more: each costs a long turn. */
+  /**
+   * Ends the pause once a poll brings no input. The first call may precede any poll, so it always waits one more turn. If the program stays
+   * busy, the pause ends then, because each further poll would cost another long turn.
+   */
   readonly #endTurn = (): void => {
     const isLong = (this.#host.busyMs?.() ?? 0) - this.#busyMs >= LONG_TURN_MS
     const isRead = this.#pollCount > 0 && (isLong || !this.#hasInput)

@@ -2,7 +2,7 @@
 
 import type { SocketHost } from '../../../host/socket-host.ts'
 
-/** The longest wait, for a peer that sends as fast as we can read. */
+/** The longest wait for the backlog to be read. It applies when a peer sends as fast as we can read. */
 const READING_MS_MAX = 100
 
 export class Backlog {
@@ -13,7 +13,7 @@ export class Backlog {
   #takenAt: number
   #endAt = 0
 
-  /** @param handleRead is called when isRead() will succeed. */
+  /** @param handleRead is called when the backlog has been read, so that isRead() returns true. */
   constructor({ clock }: SocketHost, handleRead: () => void) {
     this.#clock = clock
     this.#handleRead = handleRead
@@ -25,7 +25,10 @@ export class Backlog {
     this.#hasInput = true
   }
 
-  /** Whether a whole turn of the event loop has brought no bytes. If not, it waits for one, at most for the time since the last message. */
+  /**
+   * Whether the backlog has been read: a whole event loop turn brought no bytes. If not, starts waiting for such a turn, for at most as
+   * long as has passed since the program took its last message.
+   */
   isRead(): boolean {
     if (this.#state !== 'unread') return this.#state === 'read'
     const now = this.#clock.now()
@@ -36,7 +39,7 @@ export class Backlog {
     return false
   }
 
-  /** The program has its message. */
+  /** Called when the program has taken a message, so that the backlog is read again before the next one. */
   handleTaken(): void {
     this.#state = 'unread'
     this.#takenAt = this.#clock.now()

@@ -11,7 +11,7 @@ import { Sessions } from './session-registry.ts'
 import { ipcTransport, tcpTransport } from './stream-transports.ts'
 import type { ContextState, Transport } from './types.ts'
 
-/** @param node finds the names of `lyre://`. */
+/** @param node resolves `lyre://` addresses. */
 export function createContextState(host: SocketHost, node?: SocketNode): ContextState {
   const settings = { ...CONTEXT_SETTINGS }
   const transports = new Map<string, Transport>([
@@ -33,7 +33,7 @@ export function createContextState(host: SocketHost, node?: SocketNode): Context
   }
 }
 
-/** Lets `inproc` reach the other threads of the host. One context of a thread may do so, before it has sockets. */
+/** Lets `inproc` reach the host's other threads. Call it for only one context per thread, before that context has sockets. */
 export function shareWithThreads({ host, transports }: ContextState): void {
   transports.set('inproc', new InprocTransport(host.threads))
 }

@@ -21,7 +21,7 @@ export class Dialler implements Endpoint {
   readonly #session: Session
   readonly #retry: Timer
   readonly #timeout: Timer
-  /** The stream that is not open yet. */
+  /** The stream that is still connecting. */
   #opening: Stream | undefined
   #failureCount = 0
   /** How long a blocked event loop delayed noticing the end of the last connection. */
@@ -51,7 +51,7 @@ export class Dialler implements Endpoint {
     this.#session.leave()
   }
 
-  /** See `Session.setWithdrawn()`. It holds for the present connection. */
+  /** See `Session.setWithdrawn()`. Applies only to the current connection. */
   setWithdrawn(isWithdrawn: boolean): void {
     this.#session.setWithdrawn(isWithdrawn)
   }

@@ -2,7 +2,7 @@
 
 import type { SocketHost } from '../../../host/socket-host.ts'
 
-/** The most steps in one turn. Time alone would not do, because it stands still in the simulator. */
+/** The most steps in one turn. A time limit alone is not enough, because the simulator's clock stands still within a turn. */
 const STEPS_MAX = 512
 /** The longest turn, including the program's own work between the steps. */
 const TURN_MS = 5
@@ -29,7 +29,7 @@ export class TurnBudget {
   }
 }
 
-/** Yielding for one loop. Each waits for its own next turn, so that a slow loop does not throttle the others. */
+/** Makes one loop yield to the event loop. Each loop waits for its own next turn, so that a slow loop does not throttle the others. */
 export class LoopPace {
   readonly #clock: SocketHost['clock']
   readonly #budget: TurnBudget
@@ -44,7 +44,7 @@ export class LoopPace {
     this.#budget.renew()
   }
 
-  /** Counts a step. @returns whether the turn is over. It stays so until the next one, so that results keep their order. */
+  /** Counts a step. @returns whether the loop must yield. Stays true until the next turn, so that results keep their order. */
   step(): boolean {
     return this.#budget.spend() || this.#nextTurn !== undefined
   }

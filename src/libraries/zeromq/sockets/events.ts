@@ -6,7 +6,7 @@ export interface ErrnoError extends Error {
   errno: number
 }
 
-/** A ZAP handler has refused the peer, or that of the peer has refused us. */
+/** Our ZAP handler has refused the peer, or the peer's ZAP handler has refused us. */
 export interface AuthError extends Error {
   status: 300 | 400 | 500
 }
@@ -16,7 +16,7 @@ export interface ProtoError extends Error {
   code: `ERR_ZMTP_${string}` | `ERR_ZAP_${string}`
 }
 
-/** An event of `socket.events`. `inproc` has only `end`. Lyre never reports `accept:error`, `close:error` and `unknown`. */
+/** An event of `socket.events`. `inproc` reports only `end`. Lyre never reports `accept:error`, `close:error` or `unknown`. */
 export type Event =
   | { type: 'accept'; address: string }
   | { type: 'accept:error'; address: string; error: ErrnoError }

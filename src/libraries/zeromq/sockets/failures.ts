@@ -6,7 +6,7 @@ import { isSocketErrorCode, SocketError } from '../../../../protocol/sockets/err
 import { Refusal } from '../../../../protocol/zmtp/mechanism.ts'
 import type { AuthError, Event, ProtoError } from './events.ts'
 
-/** The codes for broken rules. */
+/** Maps a violated rule of the spec to the suffix of its `ERR_ZMTP_` error code. */
 const PROTOCOL_CODES = new Map([
   ['zmtp.md 2.4', 'MECHANISM_MISMATCH'],
   ['zmtp.md 4.1', 'UNEXPECTED_COMMAND'],
@@ -44,7 +44,7 @@ export function brokenHandshake(address: string): Event {
   return { type: 'handshake:error:other', address, error: new SocketError('EPIPE') }
 }
 
-/** Takes an error with a `code` of the system, also in its cause. */
+/** Converts a system error to a SocketError, using its `code` or the `code` of its cause. */
 export function socketErrorOf(failure: unknown): SocketError {
   if (failure instanceof SocketError) return failure
   const { code, cause } = failure as { code?: unknown; cause?: { code?: unknown } }

@@ -12,7 +12,7 @@ interface Direction {
   held: Frames | undefined
 }
 
-/** It runs from the start, and keeps the process alive until it ends. It also ends when one of the sockets is closed. */
+/** Forwards from construction until end() is called or either socket closes, and keeps the process alive meanwhile. */
 export class Forwarder {
   readonly #front: CoreSocket
   readonly #directions: readonly Direction[]
@@ -20,7 +20,7 @@ export class Forwarder {
   readonly #pace: LoopPace
   #isPaused = false
   #isEnded = false
-  /** Whether it has yielded to the event loop. */
+  /** Whether forwarding is suspended until the next turn of the event loop. */
   #isYielding = false
 
   constructor(

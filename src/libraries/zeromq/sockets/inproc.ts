@@ -31,7 +31,7 @@ export class InprocTransport implements Transport {
     this.#threads = threads
   }
 
-  /** Of the names in other threads, it knows only that of ZAP. */
+  /** Whether a socket has bound this name. Other threads are checked only for the name of the ZAP handler. */
   isBound(name: string): boolean | Promise<boolean> {
     if (this.#binders.has(name)) return true
     if (name !== ZAP_NAME || this.#threads === undefined) return false
@@ -81,7 +81,7 @@ export class InprocTransport implements Transport {
     const threads = this.#threads
     const session: Session = new Session(threads ? threadOwnerOf(owner) : owner, {
       kind: 'lasting',
-      // After the end of the program, no socket of this thread could read its messages.
+      // Only a reader in another thread can delay exit: once the program is done, no socket in this thread reads the messages.
       get delaysExit(): boolean {
         return remote?.delaysExit ?? false
       },
@@ -120,7 +120,7 @@ function join(dialled: Session, binder: Binder, handleEnd: () => void): void {
     close()
     return
   }
-  // The side without queued messages starts first, because starting the other one may end a lingering session.
+  // Start the accepting side first. The dialling side has the queued messages, and starting it may end a lingering session.
   accepted.start()
   dialled.start()
 }
@@ -144,13 +144,16 @@ function connectionTo(other: Session, close: () => void): Connection {
   }
 }
 
-/** Large frames are shared with the sender, as in libzmq. But each of several subscribers may change or transfer its own. */
+/**
+ * Prepares frames for the receiver. Large frames are shared with the sender, as in libzmq. Subscribers get copies, because each of them may
+ * modify or transfer its frames.
+ */
 function passOn(frames: Frames, { owner }: Session): Frames {
   if (!owner.type.endsWith('SUB')) return keepFrames(frames)
   return frames.map((frame) => new Uint8Array(frame))
 }
 
-/** The waiting messages of a side that closes stay readable, whatever its `linger` is. */
+/** Moves the unsent messages of a closing side to the other side, so that they stay readable regardless of `linger`. */
 function handOver({ pipe, isEnded }: Session, to: Session): void {
   if (!isEnded || pipe?.carrier === undefined || to.pipe?.carrier === undefined) return
   for (const frames of pipe.takeUnsent()) to.deliver(passOn(frames, to))

@@ -20,7 +20,7 @@ import { StreamConnection } from './stream-connection.ts'
 import { deferredTimer, NEVER } from './timers.ts'
 import type { EndpointOwner, Handshake } from './types.ts'
 
-/** An empty frame takes memory, too. So a message may have one frame for this many bytes of its limit, within this range. */
+/** Even an empty frame uses memory, so a message may have one frame per this many bytes of its size limit, clamped to MESSAGE_FRAMES. */
 const FRAME_COST_BYTES = 16
 const MESSAGE_FRAMES = { min: 256, max: 1_000_000 }
 /** The most parts in one call of write(), because each is an argument. */
@@ -36,12 +36,12 @@ const UNANSWERED =
 export class MessageConnection extends StreamConnection {
   /** Undefined while the ciphers are loaded. */
   #zmtp: ZmtpConnection | undefined
-  /** What has arrived meanwhile. */
+  /** The bytes that arrived while the ciphers were still loading. */
   #early: Uint8Array[] = []
   #zap: Handshake['zap']
   #cancelZap: (() => void) | undefined
   #unwatch: (() => void) | undefined
-  /** The pipe of its session, which may outlive both. */
+  /** The session's pipe. Kept here because it may outlive both the session and this connection. */
   #pipe: Pipe | undefined
   #hasFailed = false
   /** The last pause (see Polling) during which a PING arrived. */
@@ -160,7 +160,7 @@ export class MessageConnection extends StreamConnection {
   }
 
   override resume(): void {
-    // A paused stream is not silent.
+    // Restart the silence timeouts: we had paused reading, so the peer was not really silent.
     this.#zmtp?.excuse(this.host.clock.now())
     this.#silentAt = NEVER
     super.resume()
@@ -176,7 +176,8 @@ export class MessageConnection extends StreamConnection {
   protected stop(): void {
     this.#timer.set(NEVER)
     this.#cancelZap?.()
-    // A change of the device list may have closed this connection, and its watchers are only notified in the next turn.
+    // Unwatch in the next turn. If a change of the device list closed this connection, the watcher is only notified then, and must still
+    // run.
     if (this.#unwatch !== undefined) this.host.clock.defer(this.#unwatch)
     this.#zmtp?.close()
     if (this.outcome === 'worked' || this.#hasFailed || this.session.isEnded) return
@@ -265,7 +266,7 @@ export class MessageConnection extends StreamConnection {
     })
   }
 
-  /** The timer may be early, so that reads need not move it. */
+  /** Only ever moves the timer earlier. It may then fire too soon, but reads do not have to reschedule it. */
   #setTimer(zmtp: ZmtpConnection): void {
     const at = Math.min(zmtp.pollTimeout(), this.#pingAt, this.#silentAt)
     if (at >= this.#timerAt) return
@@ -290,7 +291,10 @@ export class MessageConnection extends StreamConnection {
     else this.read(false)
   }
 
-  /** A peer with a full queue reads no PINGs. If it sends none itself, it is silent for as long as its program is busy. */
+  /**
+   * Whether silence may only mean that the peer's receive queue is full. Such a peer reads no PINGs, so unless it sends its own, it stays
+   * silent while its program is busy.
+   */
   #mayBeFull(zmtp: ZmtpConnection): boolean {
     return this.owner.hasDefaultHeartbeats === true && this.hasSent && !zmtp.hasPinged
   }

@@ -7,7 +7,7 @@ import { PATTERN_OPTIONS } from '../../../../protocol/sockets/sockets.ts'
 type Changeable<Type> = { -readonly [Name in keyof Type]: Type[Name] }
 
 export interface SocketSettings extends Changeable<PatternOptions> {
-  /** For these three, -1 is for ever. */
+  /** For `sendTimeout`, `receiveTimeout` and `linger`, -1 means no limit. */
   sendTimeout: number
   receiveTimeout: number
   linger: number
@@ -26,12 +26,12 @@ export interface SocketSettings extends Changeable<PatternOptions> {
   maxMessageSize: number
   backlog: number
   ipv6: boolean
-  /** 1 switches it on. */
+  /** 1 enables TCP keepalive. */
   tcpKeepalive: number
   /** In seconds. */
   tcpKeepaliveIdle: number
   mechanism: 'NULL' | 'PLAIN' | 'CURVE'
-  /** The role in the mechanism, which does not depend on who dials. */
+  /** Whether this socket is the server of the security mechanism. Independent of which side binds or connects. */
   isServer: boolean
   plainUsername: Uint8Array
   plainPassword: Uint8Array

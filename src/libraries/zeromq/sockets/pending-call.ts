@@ -7,9 +7,9 @@ import { deadlineOf, deferredTimer, NEVER } from './timers.ts'
 
 /** A call that could not finish at once. */
 export interface Call {
-  /** Tries again. @param isLast whether its time is over. @returns whether the call has settled. */
+  /** Retries the call. @param isLast whether the call's timeout has expired. @returns whether the call has settled. */
   attempt(isLast: boolean): boolean
-  /** The code with which it fails if it waits no longer. */
+  /** The error code to reject the call with when it gives up waiting. */
   failure(): SocketErrorCode
   reject(error: SocketError): void
 }

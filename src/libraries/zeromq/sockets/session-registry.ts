@@ -1,4 +1,4 @@
-// All sessions of a context. When the program has nothing left to do, they keep it alive until their messages have left.
+// Tracks all sessions of a context. When the program is otherwise done, it keeps the process alive until their messages are sent.
 
 import type { Pipe } from '../../../../protocol/sockets/pipe.ts'
 import type { Timer } from '../../../host/host.ts'
@@ -12,7 +12,7 @@ const WARNING_MS = 500
 const WARNING = 'Waiting for queued ZeroMQ messages to be delivered.'
 const ADVICE = " Set 'context.blocky = false' to change this behaviour."
 
-/** What the end of a program needs of a session. */
+/** The methods of a session that are needed when the program exits. */
 export interface LingeringSession {
   /** Whether it has messages for which the program has to wait. */
   readonly isAwaited: boolean

@@ -10,7 +10,7 @@ import type { EndpointOwner } from './types.ts'
 export interface Connection extends Carrier {
   /** Whether messages, also those in the pipe, would be lost by close(). */
   readonly hasUnsent: boolean
-  /** Whether it has sent messages, and so has to part(). */
+  /** Whether the connection has sent messages, so that it must end gracefully with part(). */
   readonly hasSent: boolean
   /** Writes what was gathered. */
   flush(): void
@@ -21,9 +21,9 @@ export interface Connection extends Carrier {
 }
 
 export interface SessionOptions {
-  /** `accepted`: it ends with its connection. `lasting`: it has one pipe from the start. `immediate`: each connection has its own pipe. */
+  /** `accepted`: the session ends with its connection. `lasting`: one pipe for all connections. `immediate`: one pipe per connection. */
   readonly kind: 'accepted' | 'lasting' | 'immediate'
-  /** Whether the end of the program waits for its messages. */
+  /** Whether process exit waits for this session's unsent messages. */
   readonly delaysExit: boolean
   /** The linger time at process exit has run out, so nothing of this session may keep the process alive. */
   handleExpiry?(): void
@@ -86,12 +86,12 @@ export class Session {
     return this.#connection?.hasUnsent ?? this.#pipe.unsentCount > 0
   }
 
-  /** A connection begins. From now on, the session closes it when it ends. */
+  /** Attaches a new connection. From now on, ending the session also closes the connection. */
   begin(connection: Connection): void {
     this.#connection = connection
   }
 
-  /** The handshake has ended. Call start() next. @returns false if the pattern refuses the peer. */
+  /** Called when the handshake has succeeded. Call start() next. @returns false if the pattern refuses the peer. */
   admit(identity: Uint8Array): boolean {
     const pipe = this.#pipe ?? this.#attach()
     if (pipe === undefined) return false
@@ -177,12 +177,12 @@ export class Session {
     else this.#deliver()
   }
 
-  /** The program has nothing left to do, and does not wait for this session. */
+  /** Called when the program exits without waiting for this session. Warns if unsent messages are lost. */
   abandon(): void {
     if (this.#hasUnsent && this.owner.lingerMs() !== 0) this.owner.warn(UNBOUND)
   }
 
-  /** The program has nothing left to do. The messages get the time of `linger`. */
+  /** Called when the program has nothing left to do. Unsent messages get up to `linger` to be sent. */
   exit(): void {
     this.#isExiting = true
     this.#deliver()

@@ -17,7 +17,7 @@ interface Entry {
   readonly isBound: boolean
 }
 
-/** All methods throw a SocketError that has the address. */
+/** The endpoints of one socket. Each SocketError that its methods throw includes the address. */
 export class SocketEndpoints {
   readonly #transports: ReadonlyMap<string, Transport>
   #entries: Entry[] = []
@@ -62,7 +62,7 @@ export class SocketEndpoints {
     this.#entries.push({ given: address, endpoint: this.#last, isBound: false })
   }
 
-  /** Closes the endpoints with this address. As in libzmq, it closes those of the other kind if there are none of this one. */
+  /** Closes the bound or the connected endpoints with this address, as `isBound` says. As in libzmq, it falls back to the other kind. */
   remove(address: string, isBound: boolean): void {
     this.#withTransport(address, () => {
       const all = this.#entries.filter(

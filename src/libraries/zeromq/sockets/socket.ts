@@ -25,7 +25,7 @@ const UNKNOWN =
   'A socket could not connect while this program blocked the event loop, so its peer has dropped what it sent meanwhile. Wait for the event handshake before a long computation, or move that to a worker thread.'
 const STUCK =
   'A socket sends in a loop that never returns to the event loop, so no new peer can connect, and its messages are dropped. Await each send(), or continue with setImmediate().'
-/** A loop that sends for so long is probably endless. */
+/** A loop that sends for this long without yielding is probably endless, and causes a warning. */
 const STUCK_MS = 2_000
 /** A peer that connected while the event loop was blocked finishes its handshake within this time. */
 const LATE_MS = 1_000
@@ -38,7 +38,7 @@ const BUSY_READING =
 export class CoreSocket {
   readonly type: PatternType
   readonly context: ContextState
-  /** The caller checks the values. Endpoints keep those that they began with. */
+  /** The options. Whoever sets one has to validate it. Each endpoint keeps the values from the time of its bind or connect. */
   readonly settings: SocketSettings
   /** Monitors are called in the middle of socket operations, so they must only queue the events. */
   readonly monitors: Set<(event: Event) => void> = new Set()
@@ -52,7 +52,7 @@ export class CoreSocket {
   #watcher: (() => void) | undefined
   /** Sends the message that is held until the event loop has polled, so that the pattern only chooses peers that are still connected. */
   #sendHeld: (() => void) | undefined
-  /** The last send after a blocked event loop that a peer in its handshake may have missed. */
+  /** The time of the last send, after a blocked event loop, that a peer still in its handshake may have missed. */
   #missedAt = Number.NEGATIVE_INFINITY
   #isWaking = false
   #state: 'open' | 'binding' | 'closing' | 'closed' = 'open'
@@ -99,7 +99,7 @@ export class CoreSocket {
     return this.#endpoints.lastAddress
   }
 
-  /** Whether a call waits, or a watcher has the socket. */
+  /** Whether a send() or receive() is pending, or watch() has set a watcher. */
   get isInUse(): boolean {
     return this.#sending.isBusy || this.#receiving.isBusy || this.#watcher !== undefined
   }
@@ -112,7 +112,7 @@ export class CoreSocket {
     return this.#exclusively(() => this.#endpoints.bind(address, this.#owner(), false))
   }
 
-  /** A failure that the host reports later is only the event `bind:error`, and a warning. */
+  /** Binds at once. If the host reports a failure asynchronously, that causes only the event `bind:error` and a warning. */
   bindSync(address: string): void {
     this.#checkIdle()
     this.#endpoints.bind(address, this.#owner(), true).catch((error: Error) => {
@@ -147,7 +147,7 @@ export class CoreSocket {
     this.#pattern.subscribe(subscription)
   }
 
-  /** Sends without waiting. See mayPass() for the other results. */
+  /** Sends without waiting. After a failure, mayPass() tells whether a retry can succeed. */
   trySend(frames: Frames): SendResult {
     if (this.isClosed) return 'EAGAIN'
     this.#prepare(frames)
@@ -158,7 +158,7 @@ export class CoreSocket {
     return this.isClosed ? undefined : this.#pattern.receive()
   }
 
-  /** Whether a held message has to leave before the program gets its next one. If so, waiting calls and the watcher try again afterwards. */
+  /** Whether receiving must wait until a held send has gone out. If so, pending calls and the watcher are retried afterwards. */
   mustWait(): boolean {
     const { polling } = this.context
     if (polling.hasHeld) polling.afterHold(this.#handleRelease)
@@ -189,10 +189,10 @@ export class CoreSocket {
     })
   }
 
-  /** @param convert makes the result, which saves a second promise. */
+  /** @param convert builds the result from the frames. Passing it in saves the second promise that then() would create. */
   receive<Result>(convert: (frames: Frames) => Result): Promise<Result> {
     this.checkOpen()
-    // These two alternate, so what they may receive depends on the last send.
+    // Flush a held send first: REQ and REP alternate strictly, so what they may receive depends on the last send.
     if (this.type === 'REQ' || this.type === 'REP') this.#release()
     if (this.#receiving.isBusy) this.#receiving.retry()
     if (this.#receiving.isBusy) throw new SocketError('EBUSY', BUSY_READING)
@@ -294,7 +294,7 @@ export class CoreSocket {
     })
   }
 
-  /** @param isUrgent whether the call cannot wait for a newer message. */
+  /** Returns the next message, if any. @param isUrgent whether the call cannot wait for a held send or a newer conflated message. */
   #take(isUrgent: boolean): Frames | undefined {
     const pattern = this.#pattern
     if (!isUrgent && this.mustWait()) return undefined
@@ -310,7 +310,7 @@ export class CoreSocket {
     return this.#pace.step() ? this.#pace.nextTurn().then(() => result) : result
   }
 
-  /** A loop that tries again after each failure has to let the event loop run, too. */
+  /** Rejects with `error`, but yields when the turn's budget is spent, so that a retry loop cannot starve the event loop. */
   #refuse(error: SocketError): Promise<never> {
     return Promise.resolve(this.#paced(undefined)).then(() => Promise.reject(error))
   }
@@ -351,7 +351,7 @@ export class CoreSocket {
 
   #handleLatePeer(lateMs: number): void {
     const { type, settings, context } = this
-    // A publisher sends only to subscribers that it knows, and so does a ROUTER to a peer with a name.
+    // Whether the peer drops messages for us until we are connected: a publisher does, and so does a ROUTER that addresses us by id.
     const isAwaited = type.endsWith('SUB') || (type !== 'REQ' && settings.routingId.length > 0)
     if (context.host.clock.now() - this.#missedAt < LATE_MS) this.#warn(MISSED)
     else if (isAwaited && lateMs >= LONG_BLOCK_MS) this.#warn(UNKNOWN)

@@ -9,13 +9,13 @@ import type { Connection, Session } from './session.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 import type { EndpointOwner } from './types.ts'
 
-/** This many messages per turn are written one by one, because the program may be busy for long after each of them. */
+/** The first this many messages of a turn are written immediately, because the program may block for a long time after any of them. */
 const PROMPT_MESSAGES_MAX = 16
 /** Gathered messages are written when they reach this size. */
 const GATHERED_BYTES_MAX = 65_536
 /** How long we read on after close(). Closing with unread bytes would reset the connection, and drop what the system has not sent. */
 const CLOSING_MS = 1_000
-/** How long part() waits for a silent peer. The system delivers the rest by itself, unless the peer sends again. */
+/** How long part() waits for a silent peer. After that, the OS still delivers the remaining bytes, unless the peer sends again. */
 const SILENCE_MS = 10_000
 const UNCONFIRMED =
   'A socket has closed before a silent peer had read all its messages, and the last ones may be lost. If that peer is only slow, give it a heartbeatInterval.'
@@ -42,12 +42,12 @@ export abstract class StreamConnection implements Connection {
   protected isBlocked = false
   protected isPaused = false
   protected readonly polling: Polling
-  /** The last pause during which messages were encoded, or waited to be written. */
+  /** The last pause (see Polling) during which this connection had messages to write. They are lost if the peer had already closed. */
   #riskyPause: Pause | undefined
   readonly #handleEnd: (outcome: Outcome) => void
   #turnMessages = 0
   #isGathering = false
-  /** Destroys the stream after our end. */
+  /** The timer that destroys the stream after we have half-closed it. */
   #ending: Timer | undefined
   /** Whether the connection is half-closed, and the session has not been notified yet. */
   #isParting = false
@@ -95,11 +95,11 @@ export abstract class StreamConnection implements Connection {
   abstract subscribe(subscription: Subscription): void
   protected abstract receive(bytes: Uint8Array): void
   protected abstract encode(frames: Frames): void
-  /** Passes all output to the stream. @returns whether it has left. */
+  /** Writes all pending output to the stream. @returns false if the stream had to buffer some of it. */
   protected abstract write(): boolean
   /** Handles what has arrived. @param isLast whether the stream has ended, so that high-water marks no longer apply. */
   protected abstract read(isLast: boolean): void
-  /** The stream no longer needs what was written. */
+  /** Called when the stream has sent everything, so that the written buffers can be reused. */
   protected abstract drained(): void
   /** Frees everything, because the connection has ended. */
   protected abstract stop(): void
@@ -170,7 +170,10 @@ export abstract class StreamConnection implements Connection {
     this.stream.pause()
   }
 
-  /** Writes the first messages of a turn at once. After a turn with more of them, it batches writes until a turn has fewer. */
+  /**
+   * Writes the first PROMPT_MESSAGES_MAX messages of a turn at once, and batches the rest. After a turn that exceeded that count, all
+   * writes are batched until a turn stays within it.
+   */
   protected writeSoon(): void {
     if (this.#turnMessages++ === 0 && !this.#isGathering) this.host.clock.defer(this.#endTurn)
     const isPrompt = !this.#isGathering && this.#turnMessages <= PROMPT_MESSAGES_MAX

@@ -10,12 +10,15 @@ import type { Session } from './session.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 import type { EndpointOwner } from './types.ts'
 
-/** How long a dialler waits after a connection, so that a binder that refuses it is not flooded. */
+/** The delay before redialling after a connection ends, so that a binder that refuses the dialler is not flooded. */
 const RETRY_MS = 100
-/** How long a worker that has ended waits for the next binder, after it has lost one. */
+/** How long an exiting worker waits for another socket to bind the name, after losing its connection. */
 const SUCCESSOR_MS = 1_000
 
-/** As within a thread, `inproc` has no security, heartbeats, limit of size, or events. Its handshake waits for a busy thread. */
+/**
+ * A copy of `owner` for connections between threads. Like `inproc` within a thread, they have no security, heartbeats, size limit or
+ * events. The handshake has no timeout, because the other thread may be busy.
+ */
 export function threadOwnerOf(owner: EndpointOwner): EndpointOwner {
   return {
     ...owner,
@@ -33,7 +36,7 @@ export function threadOwnerOf(owner: EndpointOwner): EndpointOwner {
   }
 }
 
-/** Accepts the diallers of other threads. @returns a function that ends this, and lets them leave. */
+/** Accepts connections from other threads. @returns a function that stops accepting, and closes those connections. */
 export function bindForThreads(
   threads: SocketThreads,
   name: string,
@@ -59,7 +62,7 @@ export interface ThreadDiallerHandlers {
   lose(): void
 }
 
-/** Looks for a binder in other threads, while a session has none in its own. */
+/** Searches other threads for a socket that has bound the name, while no socket in this thread has. */
 export class ThreadDialler {
   readonly #threads: SocketThreads
   readonly #name: string
@@ -68,7 +71,7 @@ export class ThreadDialler {
   readonly #retry: Timer
   readonly #patience: Timer
   #endSearch: (() => void) | undefined
-  /** `first`: it has never had a binder. `alone`: it expects none in another thread. */
+  /** `first`: never connected to a binder yet. `alone`: no longer expects a binder in another thread. */
   #state: 'first' | 'connected' | 'lost' | 'alone' = 'first'
   #isSeeking = false
 
@@ -87,7 +90,10 @@ export class ThreadDialler {
     this.#patience = weakTimer(host, () => this.expectNobody())
   }
 
-  /** Whether another thread may read the messages of the session. When the main thread ends, no binder can come. */
+  /**
+   * Whether exit should wait, because another thread may still read the session's messages. Only workers wait for a binder to appear: none
+   * can come after the main thread ends.
+   */
   get delaysExit(): boolean {
     if (this.#state === 'connected') return true
     return this.#isSeeking && this.#state !== 'alone' && this.#threads.isWorker()
@@ -107,7 +113,7 @@ export class ThreadDialler {
     this.#endSearch = undefined
   }
 
-  /** The end of the thread no longer waits for a binder. The search goes on. */
+  /** Stops delaying this thread's exit while no binder is found. The search continues. */
   expectNobody(): void {
     this.#state = 'alone'
     this.#session.owner.context.sessions.handleProgress(this.#session)

@@ -24,7 +24,7 @@ export interface ContextState {
   socketCount: number
 }
 
-/** Its functions get what follows `://`, and throw a SocketError. */
+/** A transport such as `tcp`. Its methods take the part of the address after `://`, and throw a SocketError on failure. */
 export interface Transport {
   /** @param isUrgent whether the address or the failure is needed at once. */
   bind(path: string, owner: EndpointOwner, isUrgent: boolean): Binding
@@ -37,12 +37,12 @@ export interface Transport {
 export interface Endpoint {
   /** The whole address, without wildcards. */
   readonly address: string
-  /** Takes no more peers, and lets all sessions leave. */
+  /** Stops accepting or dialling peers, and closes all sessions. Their unsent messages may linger. */
   close(): void
 }
 
 export interface Binding extends Endpoint {
-  /** Settles when the address is final. Undefined if it is so from the start. */
+  /** Settles when the address is final. Undefined if the address is final from the start. */
   readonly listening?: Promise<void>
 }
 
@@ -51,7 +51,7 @@ export interface EndpointOwner {
   readonly context: ContextState
   readonly type: PatternType
   readonly pattern: Pattern
-  /** As they were at `bind()` or `connect()`. */
+  /** The socket's settings at the time of `bind()` or `connect()`. */
   readonly settings: Readonly<SocketSettings>
   /** The id that a ROUTER or STREAM gave to this peer in `connect()`. */
   readonly peerId?: Uint8Array | undefined
@@ -59,7 +59,7 @@ export interface EndpointOwner {
   readonly hasDefaultHeartbeats?: boolean
   /** The present value of the option `linger`. */
   lingerMs(): number
-  /** Creates the security of one connection. @param inner has our properties. */
+  /** Creates the security mechanism for one connection. @param inner the base mechanism, which carries our ZMTP properties. */
   secure(inner: Mechanism): Handshake | Promise<Handshake>
   report(event: Event): void
   /** A connection has read some bytes. */
@@ -74,10 +74,10 @@ export interface Handshake {
   readonly mechanism: Mechanism
   /** Calls back when the seal of the mechanism may have lapsed. @returns a function that ends this. */
   readonly watch?: (listener: () => void) => () => void
-  /** Only if a ZAP handler has to be asked. */
+  /** Set only if a ZAP handler has to approve the peer. */
   readonly zap?: {
     readonly mechanism: ZapMechanism
-    /** Calls back later. @returns a function that gives up. */
+    /** Asks the ZAP handler, and calls `answer` asynchronously. @returns a function that cancels the request. */
     ask(
       credentials: readonly Uint8Array[],
       address: string,

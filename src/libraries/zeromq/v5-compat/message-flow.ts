@@ -10,7 +10,7 @@ import type { Event } from '../sockets/events.ts'
 import type { CoreSocket } from '../sockets/socket.ts'
 import { emissionOf } from './monitor.ts'
 
-/** It gets an error, or nothing after a success. It is never called before the method that took it has returned. */
+/** Receives an error, or nothing on success. Always called asynchronously. */
 export type Callback = (error?: Error) => void
 
 interface Outgoing {
@@ -18,7 +18,7 @@ interface Outgoing {
   readonly callbacks: Callback[]
 }
 
-/** Keeps the process alive from its creation on. */
+/** The send queue and receive loop of one version 5 socket. Keeps the process alive from construction on. */
 export class Flow {
   readonly core: CoreSocket
   readonly #emitter: EventEmitter
@@ -44,7 +44,7 @@ export class Flow {
     this.keepAlive(true)
   }
 
-  /** Unlike the CoreSocket, it is closed at once also during a bind. */
+  /** True as soon as close() is called, whereas the CoreSocket stays open until a pending bind has ended. */
   get isClosed(): boolean {
     return this.#isClosed
   }
@@ -94,7 +94,7 @@ export class Flow {
 
   /** Reports the end of a bind or an unbind. */
   follow(work: Promise<void>, event: string, address: string, callback?: Callback): void {
-    // Outside of the promise, an error of the program is an uncaught exception, as with any callback.
+    // Call back outside the promise chain, so that an error thrown by the program is an uncaught exception, as with any callback.
     const later = (call: () => void): void => process.nextTick(call)
     work.then(
       () => {
@@ -107,7 +107,7 @@ export class Flow {
 
   close(): void {
     if (this.#isClosed) return
-    // Lift the high-water mark, so that our queue lingers with the other messages, if there is a peer for it.
+    // Lift the high-water mark, so that our queued messages move into the CoreSocket and can linger there, if it has a peer for them.
     this.core.settings.sendHighWaterMark = 0
     this.#write()
     this.keepAlive(false)
@@ -135,7 +135,7 @@ export class Flow {
     this.core.context.host.clock.defer(this.#takeTurn)
   }
 
-  /** An error of a listener ends the turn, so that the program learns of it before the next message. */
+  /** Sends and emits messages for one event loop turn. If a listener throws, the turn ends, so that the error precedes the next message. */
   readonly #takeTurn = (): void => {
     let hasMore = true
     this.#pace.beginTurn()
@@ -189,7 +189,7 @@ export class Flow {
     }
   }
 
-  /** Without a listener, the error is an uncaught exception. It must not interrupt the work of the socket. */
+  /** Emits `error` on the next tick, so that the exception thrown when there is no listener cannot interrupt the socket. */
   #fail(error: unknown): void {
     process.nextTick(() => this.#emitter.emit('error', error))
   }

@@ -28,6 +28,6 @@ export function emissionOf(event: Event): [name: string, ...values: unknown[]] |
   if ('error' in event && 'errno' in event.error) {
     return [name, event.error.errno, event.address, event.error]
   }
-  // libzmq has a file descriptor in place of the 0.
+  // Where we pass 0, libzmq passes a file descriptor.
   return [name, 'interval' in event ? event.interval : 0, event.address]
 }

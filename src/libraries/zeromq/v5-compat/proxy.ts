@@ -2,7 +2,7 @@
 
 import type { Socket } from './socket.ts'
 
-/** For each pair of types, how many frames of the envelope the capture leaves out. */
+/** For each supported pair of socket types, how many envelope frames are stripped from messages sent to the `capture` socket. */
 const ENVELOPE_FRAMES = new Map([
   ['pull push', 0],
   ['push pull', 0],

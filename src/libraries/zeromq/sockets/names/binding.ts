@@ -21,11 +21,11 @@ export class NamedBinding implements Binding {
   readonly #name: string
   readonly #wantedPort: number
   readonly #acceptor: Acceptor
-  /** By address. All have the same port. */
+  /** The listening servers by address. All use the same port. */
   readonly #servers = new Map<string, SocketServer>()
   readonly #timer: Timer
   readonly #unwatch: () => void
-  /** The key of its value, while it has one. */
+  /** The key of the live value that announces this socket, while it is announced. */
   #key: string | undefined
   #endProblem: (() => void) | undefined
   #work: Promise<void>
@@ -89,7 +89,7 @@ export class NamedBinding implements Binding {
     const addresses = this.#node.addresses()
     this.#leaveAllBut(addresses ?? [])
     if (addresses === undefined) return this.#acceptor.close()
-    // Called only for its warning. The socket listens anyway, because a later rule may allow it.
+    // Called only for its warning. Listen even without the right, because a later rule may grant it.
     this.#node.refusal('bind', this.#name)
     this.#timer.set(deadlineOf(this.#owner.context.host, POLL_MS))
     const failures: unknown[] = []

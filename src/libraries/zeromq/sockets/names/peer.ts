@@ -18,7 +18,7 @@ export interface Target extends Announcement {
   readonly nodeName: string
 }
 
-/** The dials of a machine that is off would otherwise take two minutes each. */
+/** The default connect timeout. Without it, each attempt to reach a machine that is off would take two minutes. */
 const CONNECT_MS = 5_000
 
 export class NamedPeer {
@@ -26,18 +26,18 @@ export class NamedPeer {
   readonly #dialler: Dialler
   readonly #unreachable: OverdueTimer
   readonly #handleEnd: () => void
-  /** The announcements of this socket, with the newest last. Two runs of `lyre set` can name one socket, for example. */
+  /** The announcements that point to this socket, newest last. There can be several, for example from two runs of `lyre set`. */
   readonly #targets = new Set<Target>()
-  /** The newest of them, or the last one that has gone. */
+  /** The newest announcement. If none is left, the last one that was withdrawn. */
   #target: Target
   /** The address of the last dial. */
   #host: string | undefined
-  /** Whether a handshake has ended, and its connection has not. */
+  /** Whether a connection has completed its handshake and is still open. */
   #isConnected = false
   #isClosed = false
   #handshakeFailure: Error | undefined
 
-  /** @param handleEnd is called when it has no announcement and no connection. */
+  /** @param handleEnd is called when this peer has neither an announcement nor a connection left. */
   constructor(node: SocketNode, owner: EndpointOwner, target: Target, handleEnd: () => void) {
     const { name, port } = target
     const address = `lyre://${name}`
@@ -80,7 +80,7 @@ export class NamedPeer {
     node.woke()
   }
 
-  /** Whether an announcement names this socket. A second connection would get each message of a publisher again. */
+  /** Whether an announcement points to this same socket. Avoids a second connection, which would duplicate a publisher's messages. */
   isAt({ uuid, port }: Target): boolean {
     if (port !== this.#target.port) return false
     if (uuid === this.#target.uuid) return true
@@ -93,7 +93,7 @@ export class NamedPeer {
     this.#update()
   }
 
-  /** After the last announcement, the connection may still bring the messages that linger at the other side. */
+  /** Removes an announcement. An open connection outlasts the last one, because it may still deliver the peer's lingering messages. */
   remove(target: Target): void {
     this.#targets.delete(target)
     this.#update()

@@ -16,11 +16,11 @@ export class NamedPeers implements Endpoint {
   readonly #node: SocketNode
   readonly #owner: EndpointOwner
   readonly #name: string
-  /** By the uuid of its node and the key of its value. */
+  /** The accepted announcements, keyed by node uuid and value key. */
   readonly #announced = new Map<string, { readonly target: Target; readonly peer: NamedPeer }>()
-  /** Also those that are no longer announced, but still connected. */
+  /** All peers, including those that are no longer announced but still connected. */
   readonly #all = new Set<NamedPeer>()
-  /** The values for this name, by the same ids. The list of devices decides which of them count. */
+  /** All live values for this name, keyed like `#announced`. Kept so that they can be rechecked when the list of devices changes. */
   readonly #values = new Map<string, FollowedValue>()
   readonly #unbound: OverdueTimer
   readonly #unwatch: () => void
