@@ -18,13 +18,13 @@ const ORIGINS_MAX = 256
 
 /** Checks the rights of nodes in one feed. */
 export class Authority {
-  /** Undefined unless the node is a listed machine. */
+  /** Creates and recognizes the origins of this device. Undefined unless the node is a machine in the list of devices. */
   readonly origins: OwnOrigins | undefined
   readonly rights: Rights
   readonly #scope: Scope
   readonly #lyre: Lyre
   readonly #reports: Reports
-  /** The id of this machine. Its origins stay its own if the list loses it. */
+  /** This machine's device id. Kept here so that it still recognizes its origins if it is removed from the list of devices. */
   readonly #id: string | undefined
   readonly #authors = new RecentMap<string, string>(ORIGINS_MAX)
 
@@ -48,12 +48,12 @@ export class Authority {
     this.#authors.clear()
   }
 
-  /** Whether a peer that acts as a keeper counts as one. It gets the entries in any case, because each member may read. */
+  /** Whether a peer that acts as a keeper has the right `keep`. It gets the entries either way, because every member may read. */
   isKeeper(uuid: Uuid): boolean {
     return !this.rights.hasDevices || this.tries(this.#lyre.peer(uuid) ?? {}, 'keep')
   }
 
-  /** Whether an actor has the right for what it attempts. A refusal is reported. */
+  /** Whether an actor has `right` in this feed. If not, the refusal is reported. */
   tries(actor: Actor, right: FeedRight): boolean {
     return this.rights.refusal(actor, right, this.#reports.feed) === undefined
   }
@@ -86,7 +86,7 @@ export class Authority {
     const { rights } = this
     if (!rights.hasDevices || rights.formers.size === 0) return undefined
     const author = this.authorOf(origin)
-    // An origin from before the device key belongs to no device, and a thief could make one up.
+    // An origin without a device predates the device key, or a thief has made it up, so match it by the writer's name.
     const former =
       author === ''
         ? [...rights.formers.values()].find((one) => rights.wasOf(one, writer))
@@ -94,7 +94,7 @@ export class Authority {
     return former?.isReplaced === false && former.id !== this.#id ? former.name : undefined
   }
 
-  /** Whether an origin belongs to another device than that of an actor. */
+  /** Whether an origin belongs to a device other than the actor's. */
   isForeign(actor: Actor, origin: string): boolean {
     const author = this.rights.hasDevices ? this.authorOf(origin) : ''
     if (author === '' || author === machineOf(actor)) return false
@@ -121,7 +121,7 @@ export class Authority {
     if (this.#isVacant(to)) this.#warnOfUnusableName(to, lyre.device?.name ?? 'DEVICE')
   }
 
-  /** Whether the list is enforced, and gives this name to no node. Readers may have had it before. */
+  /** Whether the list of devices is enforced and lets no node use this name. Readers may have used the name before that. */
   #isVacant(name: string): boolean {
     const { rights } = this
     if (!rights.isEnforced || rights.nameOf({}, name) === name) return false
@@ -137,7 +137,7 @@ export class Authority {
   }
 }
 
-/** The id of the device of an actor, unless the actor is only a tab or a bridge of it. */
+/** The actor's device id. Undefined if the actor is only a browser tab or a bridge that connects through the device. */
 function machineOf({ device }: Actor): string | undefined {
   return device?.via === undefined ? device?.id : undefined
 }

@@ -9,14 +9,14 @@ import { type Lyre, Rights } from '../kit.ts'
 
 const KEYS_MAX = 64
 
-/** An entry by its id and its writer. */
+/** Identifies a saved entry by its id (epoch and number) and its writer. */
 export interface Written {
   readonly epoch: string
   readonly number: number
   readonly writer: string
 }
 
-/** The entries in the files of one folder. */
+/** The ids of the entries that are already saved in the files of one folder. */
 export class ArchiveIds {
   readonly #lyre: Lyre
   readonly #hasDevices: boolean
@@ -28,14 +28,14 @@ export class ArchiveIds {
     this.#hasDevices = Rights.of(lyre).hasDevices
   }
 
-  /** An entry may have been saved before its writer got the prefix of its device. */
+  /** Whether an entry is already saved. Also tries the writer's name without its device prefix, which it may have got since. */
   has({ epoch, number, writer }: Written): boolean {
     if (this.#ids.has(this.#keyOf(epoch, writer), number)) return true
     if (!this.#hasDevices || !writer.includes('/')) return false
     return this.#ids.has(this.#keyOf(epoch, writer.slice(writer.indexOf('/') + 1)), number)
   }
 
-  /** @param file the number of the file that has the line. */
+  /** Records a saved entry. @param file the number of the file that it was written to. */
   add({ epoch, number, writer }: Written, file: number): void {
     this.#ids.add(this.#keyOf(epoch, writer), number, file)
   }
@@ -48,7 +48,7 @@ export class ArchiveIds {
   /** Hashes epoch and writer, so that a writer cannot pick an epoch that collides with the key of another writer. */
   #keyOf(epoch: string, writer: string): string {
     if (!this.#hasDevices) return epoch
-    // Both may be sliced strings that keep a whole file's text in memory. JSON.stringify() makes a copy.
+    // Copy with JSON.stringify(), because `epoch` and `writer` may be sliced strings that keep a whole file's text in memory.
     const text = JSON.stringify([epoch, writer])
     const key = this.#keys.get(text) ?? shorten(this.#lyre.host.prove(utf8(epoch), utf8(writer)))
     this.#keys.set(text, key)

@@ -3,16 +3,16 @@
 
 import type { Disk } from '../kit.ts'
 
-/** The limit is the name of an empty file, so a power cut cannot tear it. */
+/** The limit is stored in the name of an empty file, so that a power cut cannot leave it half written. */
 const LIMIT_FILE = /^\.(\d{5,16})\.limit$/
 
-/** Undefined if no call has given a limit. A power cut during a change can leave two, and then the larger one holds. */
+/** Reads the saved `bytesMax`, if there is one. If a power cut during a change has left two limit files, the larger limit wins. */
 export async function loadLimit(disk: Disk, folder: string): Promise<number | undefined> {
   const limits = await limitsIn(disk, folder)
   return limits.length === 0 ? undefined : Math.max(...limits)
 }
 
-/** Makes this the only limit of the folder. It writes nothing if it already is. */
+/** Saves `bytesMax` and removes other limit files. Writes nothing if the limit is unchanged. */
 export async function saveLimit(disk: Disk, folder: string, bytesMax: number): Promise<void> {
   const pathOf = (limit: number): string => disk.path.join(folder, `.${limit}.limit`)
   const limit = Math.min(Math.floor(bytesMax), Number.MAX_SAFE_INTEGER)

@@ -3,7 +3,7 @@
 
 import { codeOf, type Disk, isMissing, type Storage, UsageError } from '../kit.ts'
 
-/** The lock has a hidden folder, because people move the files away, and the folder may also be a state folder. */
+/** The lock lives in a hidden subfolder, because users move the visible files away, and the folder may also be a state folder. */
 const LOCK_FOLDER = '.lock'
 const DISK_FULL: readonly unknown[] = ['ENOSPC', 'EDQUOT']
 
@@ -20,7 +20,7 @@ export class ArchiveLock {
     this.#folder = folder
   }
 
-  /** Takes the lock, also again after its folder was moved away. @throws UsageError if another node has it; the errors of the disk. */
+  /** Takes the lock, or retakes it if its folder was moved away. @throws UsageError if another node has it; the errors of the disk. */
   async claim(): Promise<void> {
     const path = this.#disk.path.join(this.#folder, LOCK_FOLDER)
     if (await this.#disk.stat(path).then(() => false, isMissing)) this.release()
@@ -42,7 +42,7 @@ export class ArchiveLock {
     try {
       this.#release?.()
     } catch {
-      // The disk is read-only now. The next logger sees that the lock has no owner.
+      // The disk has become read-only, so the lock stays. The next saveFeed() sees that it has no owner.
     }
     this.#release = undefined
   }

@@ -1,4 +1,4 @@
-// The files of saveFeed(): lines of JSON that people and other programs can read. Each entry is in them once, and old files are deleted.
+// Implements saveFeed(): writes each entry once to files of JSON lines that people and programs can read, and deletes old files.
 
 import { defaultBytesFor } from '../../../protocol/feeds/retention.ts'
 import {
@@ -20,20 +20,20 @@ import { LineFiles } from './rotating-line-files.ts'
 import type { Feed, FeedEntry, FeedGap, SaveFeedOptions } from './types.ts'
 
 const BYTES_MIN = 64 * 2 ** 10
-/** A file takes this share of `bytesMax`, so deleting one loses little. */
+/** The fraction of `bytesMax` that one file may use. Small, so that deleting a file loses little. */
 const FILE_SHARE = 1 / 16
-/** A file is read as a whole. */
+/** Caps the size of a file, because each file is read into memory as a whole. */
 const FILE_BYTES_MAX = 4 * 2 ** 20
-/** The files of gaps take at most this share of `bytesMax`. */
+/** The largest fraction of `bytesMax` that the `gaps-` files may use. */
 const GAPS_SHARE = 1 / 16
 const GAP_VERSION = 1
-/** How often the logger checks that the files with recent lines still exist. */
+/** How often saveFeed() checks that the recently written files still exist. */
 const WATCH_MS = 1_000
 
 /** The folders to which each node is saving. */
 const busyFoldersOf = perNode(() => new Set<string>())
 
-/** See `saveFeed()`. @param storage that of the node's disk, if it has one. */
+/** See `saveFeed()`. @param storage provides the lock on the output folder. Without it, the folder is not locked. */
 export async function saveFeedWith(
   storage: Storage | undefined,
   lyre: Lyre,
@@ -105,7 +105,7 @@ class Archive {
     this.#watchTimer = new ResettableTimer(lyre.clock, () => void this.save([]).catch(() => {}))
   }
 
-  /** @param isAgain whether the feed may pass entries that were saved before. */
+  /** Reads the existing files. @param isAgain whether the feed may deliver entries that were already saved. */
   async load(given: number | undefined, isAgain: boolean): Promise<void> {
     const { disk } = this.#lyre
     await disk.mkdir(this.#folder, { recursive: true })
@@ -124,7 +124,7 @@ class Archive {
     await this.#saveLimit()
   }
 
-  /** If the disk fails, the next save() rejects. */
+  /** Writes a gap record in the background. If that write fails, the next save() rejects. */
   handleGap({ writer, count, cause }: FeedGap): void {
     const record = {
       version: GAP_VERSION,
@@ -158,7 +158,7 @@ class Archive {
     const waiting = new Map(
       entries.map((entry) => [entry, { ...parseId(entry.id), writer: entry.writer }]),
     )
-    // When a feed is read again, its old entries can push out the file that has the next ones.
+    // Loop, because appending reread entries can delete the file that holds later entries of this batch, which then need saving too.
     for (;;) {
       const fresh = [...waiting].filter(([, written]) => !this.#ids.has(written))
       if (fresh.length === 0) break
@@ -176,7 +176,7 @@ class Archive {
     const isWatching = this.#gaps.isWatching || this.#entries.isWatching
     if (isWatching && !this.#watchTimer.isSet) this.#watchTimer.within(WATCH_MS)
     if (this.#entries.used === used) return
-    // A new file may be in a new folder, if somebody has moved the whole one away.
+    // Renew the lock and the limit after starting a file, because the user may have moved the whole folder away.
     await this.#lock.claim()
     await this.#saveLimit()
   }
@@ -197,13 +197,13 @@ class Archive {
   }
 }
 
-/** The epoch and the number of the id, at the beginning of a line of recordOf(). */
+/** Captures the epoch and the entry number from the id at the start of a saved line (see recordOf()). */
 const ID_OF_LINE = /^\{"id":"([\da-f]{16})-(\d+)[@"]/
 const WRITER_OF_LINE = /,"writer":("(?:[^"\\]|\\.)*")/
 const TIME_OF_LINE = /,"writtenAt":(\d+)/
 const GAP_LINE = /^\{"version":\d+,"writer":/
 
-/** Empty if somebody has edited the line. */
+/** Extracts the writer's name from a saved line. Returns an empty string if an edit has made it unreadable. */
 function writerOf(line: string): string {
   const text = WRITER_OF_LINE.exec(line)?.[1] ?? '""'
   try {

@@ -2,19 +2,19 @@
 
 import type { FeedEntry } from './types.ts'
 
-/** Resolves when these entries, and the gaps that were reported before, are on the disk. It ignores entries that it has got before. */
+/** Saves entries, and resolves when they and all gaps reported so far are on the disk. Ignores duplicates. */
 export type BulkHandler = (entries: readonly FeedEntry[]) => Promise<void>
 
 const bulkHandlers = new WeakMap<object, BulkHandler>()
 
-/** A handler for read(). It also works, entry by entry, if a program wraps it. */
+/** Wraps a bulk handler as a handler for read(). If a program wraps the result again, it still works, one entry at a time. */
 export function handlerOf(bulk: BulkHandler): (entry: FeedEntry) => Promise<void> {
   const handler = (entry: FeedEntry): Promise<void> => bulk([entry])
   bulkHandlers.set(handler, bulk)
   return handler
 }
 
-/** Undefined unless the handler comes from handlerOf(). */
+/** The bulk handler behind a result of handlerOf(). Undefined for any other handler. */
 export function bulkOf(handler: object): BulkHandler | undefined {
   return bulkHandlers.get(handler)
 }

@@ -28,10 +28,10 @@ import type { FeedWaitOptions } from './types.ts'
 /** How long an acknowledgement may be on its way after its entry has expired. */
 const ACK_MS = 5_000
 const RECIPIENTS_MAX = 256
-/** The most reader branch positions for which the store looks up an epoch range that was thinned out. */
+/** Limits the disk lookups of one delivered() call: it finds the epoch range for at most this many branch positions of readers. */
 const LOOKUPS_MAX = 16
 
-/** An own entry, as far as the store knows it. */
+/** What the store knows about an entry that this node has appended. */
 interface Found {
   readonly logId: string
   /** Epoch ranges that the summary of the log may lack. */
@@ -48,15 +48,15 @@ export class FeedConfirmations {
   readonly #fetches = new WaitGroups()
   /** The waits of delivered(). Each group keeps the epoch ranges that its waits have looked up. */
   readonly #deliveries = new WaitGroups<readonly EpochRange[]>()
-  /** The waits for expired entries. They continue only while their reader is present. */
+  /** The delivered() waits whose entries have expired. Such a wait continues only while its reader is present. */
   readonly #overdue = new WaitGroups()
   /** The values of `to` for which acknowledgements have changed. */
   readonly #changedReaders = new Set<string | undefined>()
-  /** The first and the last number for each `to` since the feed was opened. */
+  /** For each recipient (`to`), the first and last entry number appended since the feed was opened. */
   readonly #addressed = new RecentMap<string, Range>(RECIPIENTS_MAX)
   /** For each own log, the tip for which fetched() has resolved. */
   readonly #fetchedUpTo = new Map<string, number>()
-  /** The first number since the feed was opened. */
+  /** The number of the first entry appended since the feed was opened. */
   #firstAppended = Number.POSITIVE_INFINITY
   /** The entries appended since fetched() last checked for losses, with the epoch of the newest. */
   #unchecked: EpochRange | undefined
@@ -119,7 +119,7 @@ export class FeedConfirmations {
     throw withSite(new DeliveryError(text), site)
   }
 
-  /** @returns how many of these entries are gone, although no other node has got them (feeds.md 7.12). */
+  /** @returns how many of the appended entries were deleted or damaged before any other node got them (feeds.md 7.12). */
   #countLost(appended: EpochRange): number {
     const { peerStates } = this.#context
     const newest = this.#unchecked as EpochRange
@@ -141,7 +141,7 @@ export class FeedConfirmations {
     const known = this.#fetchedUpTo.get(logId) ?? 0
     const last = tipOf(log.epochRanges)
     const addressed = to === undefined ? undefined : this.#addressed.get(to)
-    // A reader that has moved on to a later epoch still lacks the entries that damage blocks.
+    // Include the entries held back by damage, because a reader that has moved on to a later epoch still lacks them.
     const held = to === undefined ? peerStates.losses.withheldIn(log)[0]?.first : undefined
     const own = this.#isEnded(log.origin) ? last : (addressed?.first ?? this.#firstAppended)
     const first = Math.max(known + 1, Math.min(last, own, held ?? last))
@@ -187,7 +187,7 @@ export class FeedConfirmations {
     const group = this.#deliveries.put(wait, { logId, to, number })
     const known = group.extra ?? []
     group.extra = withEpochRanges(known, epochRanges)
-    // Another epoch range can decide entries that already wait.
+    // Recheck the group's waits, because a newly known epoch range can decide their outcome.
     if (group.extra.length !== known.length) this.#changedReaders.add(to)
     const timer = new ResettableTimer(this.#context.clock, () => {
       this.#overdue.put(wait, { logId, to, number })
@@ -240,7 +240,7 @@ export class FeedConfirmations {
     }
   }
 
-  /** The deleted entries that present readers have gone past. A reader whose SD card was replaced never acknowledges more. */
+  /** The deleted entries that present readers have moved past. Absent readers are ignored: one with a new SD card never acknowledges. */
   #missedIn(log: LogSummary, to: string | undefined, epochRanges: readonly EpochRange[]): Range[] {
     if (to === undefined) return []
     const { peerStates, links } = this.#context
@@ -258,7 +258,7 @@ export class FeedConfirmations {
     return this.#readersOf(to).length > 0
   }
 
-  /** @returns true if a handler has finished the entry, or why that cannot be confirmed. */
+  /** @returns true if a handler has finished the entry, the reason if that cannot be confirmed, or undefined to keep waiting. */
   #outcomeOf({ epoch, number, to }: EntryId, found: Found | undefined): true | string | undefined {
     const { peerStates, links, clock } = this.#context
     const log = this.#ownLogs().find(({ id }) => id === found?.logId)
@@ -277,7 +277,7 @@ export class FeedConfirmations {
     if (rangeAt(this.#missedIn(log, to, epochRanges), number)) {
       return 'was deleted before its reader got it; an absent one of that name may have got it'
     }
-    // A present reader may be at work on the entry, also before its first acknowledgement.
+    // Do not give up while a present reader may still be handling the entry, even if it has acknowledged nothing yet.
     const isAtWork = (member: Member) => {
       const keys = [member.key, links.readerKeyOf(member)]
       return !outcomeOf(
@@ -309,7 +309,7 @@ export class FeedConfirmations {
     return undefined
   }
 
-  /** Whether an origin is from before the device key, so that the entries of this opening are not in it. */
+  /** Whether an origin predates the device key, so that new entries are no longer appended to it. */
   #isEnded(origin: string): boolean {
     return this.#context.authority.origins?.has(origin) === false
   }

@@ -2,7 +2,7 @@
 
 import { LyreError } from '../kit.ts'
 
-/** The handler of a reader has not got an entry, or that can no longer be confirmed. */
+/** An entry has not reached its reader's handler, or its delivery can no longer be confirmed. */
 export class DeliveryError extends LyreError {
   override readonly name = 'DeliveryError'
   readonly code = 'ERR_LYRE_DELIVERY'

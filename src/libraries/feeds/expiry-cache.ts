@@ -5,7 +5,7 @@ import type { FeedContext } from './context.ts'
 
 const PAGE_BYTES = 32_768
 
-/** The expiries of the entries that were read last. */
+/** Caches the expiry times of the entries from the last disk read. */
 export class Expiries {
   readonly #context: Pick<FeedContext, 'store' | 'clock'>
   readonly #page = new Map<string, number>()
@@ -15,7 +15,7 @@ export class Expiries {
     this.#context = context
   }
 
-  /** @returns an instant of now(). NEVER if the entry does not expire, or is gone. @throws the errors of the disk. */
+  /** @returns when an entry expires, in clock.now() time. NEVER if it does not expire, or is gone. @throws the errors of the disk. */
   of(logId: string, number: number): Promise<number> {
     const lookup = this.#lookup.then(async () => {
       const key = `${logId} ${number}`

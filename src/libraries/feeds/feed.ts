@@ -34,7 +34,7 @@ import type {
   ReadOptions,
 } from './types.ts'
 
-/** How long a feed that closes waits for its handler and its pullers. The rest of the default `lingerMs` is for the disk. */
+/** How long a closing feed waits for its handler and for fetching peers. It leaves the rest of the default `lingerMs` for the disk. */
 const LINGER_MS = 500
 const WAIT_OPTIONS = { signal: true, timeoutMs: true }
 
@@ -87,7 +87,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     scope.addMetrics(() => base.reports.samples(this.status()))
     base.reports.isPinned = () => base.store.isPinned
     scope.joinStop({ finishWork: () => this.#finishReading() })
-    // The caller of close() or the hook of the node reports a failure.
+    // Ignore a failure here, because close() or the node's stop hook reports it.
     scope.own(() => this.#end().catch(() => {}))
   }
 
@@ -123,7 +123,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     const entry = entryOf(this.#context.scope.lyre, value, options)
     const { scope, authority, store, settings } = this.#context
     settings.validators?.check('the entry', valueOfEntry(entry))
-    // Without the right, the entry is still stored until the right is granted, so that a missing rule loses no data.
+    // Only report a missing right, and store the entry anyway, so that a missing rule loses no data.
     authority.tries(scope.lyre, 'append')
     if (entry.to !== undefined) authority.checkRecipient(entry.to)
     if (isUuid(entry.to) && !scope.lyre.peers().some(({ name }) => name === entry.to))
@@ -158,7 +158,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
   }
 
   /**
-   * A position and its acknowledgements belong to one name.
+   * Reads under the node's current name only, because a position and its acknowledgements belong to one name.
    * @returns true if reading ended because the list of devices renamed the node.
    */
   async #readUnderName(
@@ -175,7 +175,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     const stopListening = onAbort(settings.signal, () => reading.pulling.end())
     let isRenamed = false
     const unwatch = authority.rights.watch(() => {
-      // A peek would lose its position, and has no acknowledgements.
+      // Restart reading after a rename, except for a peek, which would lose its position and sends no acknowledgements.
       if (!links.isRenamed || settings.peek || reading.pulling.hasEnded) return
       isRenamed = true
       reading.pulling.end()
@@ -238,7 +238,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     reading?.pulling.end()
     if (reading === undefined) return undefined
     if (reading.isCalling) {
-      // The handler may wait for the stop, so an earlier call of stop() must not wait for the handler either.
+      // The handler itself called stop() and may await it, so no stop() call, even an earlier one, may wait for the handler.
       this.#isStoppedByHandler = true
       this.#waiters.settle()
       return undefined
@@ -267,15 +267,15 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
       )
     const isRead = () => this.#reading === undefined
     this.#reading?.pulling.end()
-    // If this fails, so does the sync at the end, and that is reported.
+    // Ignore a failure, because the final sync then fails too, and reports it.
     await this.#context.store.sync().catch(() => {})
     try {
       await until(LINGER_MS, () => isRead() && holder.isServed)
     } catch {
-      // Pullers get the rest when they meet this node again.
+      // The wait has timed out. Peers fetch the remaining entries when they next meet this node.
     }
     if (isRead() || signal?.aborted) return await this.#end()
-    // The handler may be waiting for close() itself. Its entry is finished only if the store stays open for it.
+    // Close in the background: the handler may be awaiting close(), and the store must stay open to record its entry as finished.
     until(Number.POSITIVE_INFINITY, isRead)
       .then(() => this.#end())
       .catch(() => {})

@@ -1,4 +1,4 @@
-// Runs a puller on the links and the clock, and passes what it has fetched to a reader or a keeper.
+// Connects a `Puller` state machine to the peer links and the clock, and passes the fetched entries to a reader or a keeper.
 // Spec: feeds.md.
 
 import type { Answer, Have } from '../../../protocol/feeds/feeds.ts'
@@ -21,9 +21,9 @@ export class Pulling {
   onHave: (have: Have, member: Member) => void = () => {}
   readonly #context: FeedContext
   readonly #timer: ResettableTimer
-  /** The writers for which there is the problem `feed-waiting`. */
+  /** The writers whose missing entries are currently reported as the problem `feed-waiting`. */
   readonly #awaited = new Set<string>()
-  /** By the batches of an answer, the peer that has sent it. That may have left by now. */
+  /** Maps the batches of an answer to the peer that sent them. Kept because that peer may leave before its rights are rechecked. */
   readonly #senders = new WeakMap<object, Actor>()
   #wake: (() => void) | undefined
   #hasEnded = false
@@ -60,7 +60,7 @@ export class Pulling {
     return sender === undefined || stillCounts(this.#context.authority.senderOf(sender), remote.log)
   }
 
-  /** Call this after each input of the puller. */
+  /** Runs the puller's effects and resets its timer. Call it after each input to the puller. */
   proceed(now = this.#context.clock.uptime()): void {
     if (this.#hasEnded) return
     const { scope, links, reports } = this.#context
@@ -77,7 +77,7 @@ export class Pulling {
     this.#wake?.()
   }
 
-  /** Passes one delivery after the other, until end(). @param consume returns false if it wants the entries again. */
+  /** Calls `consume` with each delivery in turn, until end(). If it returns false, the entries are delivered again. */
   async run(consume: (delivery: ReceivedDelivery) => Promise<boolean>): Promise<void> {
     while (!this.#hasEnded) {
       const delivery = this.puller.take()

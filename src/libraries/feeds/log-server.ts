@@ -24,12 +24,12 @@ export class FeedHolder {
   readonly #wants: PendingWants
   readonly #announcer: Announcer
   readonly #timer: ResettableTimer
-  /** Peers for which the store is being read. One answer at a time bounds the memory. */
+  /** The peers whose answers are being read from the store. Each gets one answer at a time, to bound memory use. */
   readonly #serving = new Set<Uuid>()
-  /** The last WANT for each own log from keepers without the right `keep`. It counts as progress once they get the right. */
+  /** The last WANT per own log from each keeper that lacks the right `keep`. Kept to count as progress if it gets the right. */
   readonly #uncounted = new Map<Uuid, Map<string, Want>>()
 
-  /** @param declared called when the wait for absent keepers has ended. */
+  /** @param declared called when the wait for absent keepers has timed out, so that damaged entries are declared gone. */
   constructor(context: FeedContext, declared: () => void, roleOf: AnnouncerOptions['roleOf']) {
     const { scope, clock, store, links, peerStates, settings } = context
     this.#context = context
@@ -70,11 +70,11 @@ export class FeedHolder {
   handleHello({ uuid, isReader, isKeeper }: Member): void {
     const isSelf = uuid === this.#context.links.self.uuid
     this.#announcer.handleHello(uuid, isReader || (isKeeper && !isSelf))
-    // A peer repeats its HELLO after a change of the list of devices (feeds.md 9.7).
+    // Resend the acknowledgements, because this HELLO may follow a change of the list of devices (feeds.md 9.7).
     if (this.#context.authority.rights.hasDevices) this.#announcer.repeatAcks(uuid)
     if (!isReader && !isKeeper) this.#wants.handleExit(uuid)
     this.announce([uuid])
-    // A keeper that has entered may end the wait for damaged entries.
+    // Announce to all peers, because this keeper's arrival may end the wait for copies of damaged entries.
     if (isKeeper && this.#context.peerStates.losses.pollTimeout() !== NEVER) this.announce()
   }
 
@@ -154,7 +154,7 @@ export class FeedHolder {
     this.#serving.delete(peer)
   }
 
-  /** If the disk fails, the answer is empty, and the puller asks another holder. */
+  /** Reads the answer to a WANT. If the disk fails, the answer is empty, so that the puller asks another holder. */
   async #read({ log, from, credit }: PendingWant): Promise<Excerpt> {
     const { scope, store, reports } = this.#context
     try {

@@ -13,7 +13,7 @@ import { Links, type Member } from './peer-links.ts'
 import { PeerStates, type SavedPeerStates } from './remembered-peers.ts'
 import { StatusValue } from './status.ts'
 
-/** A reported refusal clears after a minute, so the node rechecks its own rights at this interval. */
+/** How often the node rechecks its own rights. It has to repeat the check, because a reported refusal clears after a minute. */
 const RIGHTS_MS = 30_000
 
 /** The network side of a feed. */
@@ -25,7 +25,7 @@ export class Exchange {
   readonly #changed: () => void
   #reader: Pulling | undefined
 
-  /** @param changed called when something has happened for which a promise may wait. */
+  /** @param changed called after each event that may settle a pending wait. */
   constructor(
     base: Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'authority' | 'store'>,
     saved: SavedPeerStates,
@@ -65,7 +65,7 @@ export class Exchange {
     check()
   }
 
-  /** A reader begins, or ends. */
+  /** Sets the active reader when read() begins, and clears it (undefined) when read() ends. */
   setReader(reader: Pulling | undefined): void {
     if (this.context.scope.isClosed) return
     if (reader === undefined) this.holder.announce(undefined, true)
@@ -96,7 +96,7 @@ export class Exchange {
     return [this.#keeper?.pulling, this.#reader].filter((pulling) => pulling !== undefined)
   }
 
-  /** Reports the rights that this node lacks, for which peers would refuse its logs. */
+  /** Reports any missing right of this node that would make peers refuse its logs. */
   #checkOwnRights(): void {
     const { scope, settings, authority, store } = this.context
     if (settings.keeper) authority.tries(scope.lyre, 'keep')

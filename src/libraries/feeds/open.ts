@@ -23,7 +23,7 @@ export async function openFeedWith<Value, Input>(
 ): Promise<Feed<Value, Input>> {
   const settings = settingsOf(lyre, name, options)
   const names = openNamesOf(lyre)
-  // A stop() with a short deadline may have returned before the store was closed.
+  // Wait for a previous feed of this name, because a stop() with a short deadline may have returned before its store was closed.
   const former = names.get(name)
   if (former?.isClosed) await former.undone()
   if (names.has(name)) {
@@ -35,13 +35,13 @@ export async function openFeedWith<Value, Input>(
   names.set(name, undefined)
   const release = () => void names.delete(name)
   try {
-    // The program may restart the node meanwhile.
+    // Loop, because the program may restart the node while start() is awaited.
     do await lyre.start()
     while (lyre.state === 'starting')
     const scope = new Scope(lyre)
     names.set(name, scope)
     const opening = open(scope, name, settings, calls, release)
-    // A node that stops meanwhile has to wait, or the store would outlive the lock of its folder.
+    // Make stop() wait for the opening, or the store would stay open after the state folder is unlocked.
     scope.beforeStop(({ signal }) => opening.then((feed) => feed.handleStop(signal), release))
     opening.catch(() => scope.close())
     return (await opening) as Feed as Feed<Value, Input>

@@ -27,7 +27,7 @@ import type { AppendOptions, FeedOptions, ReadOptions } from './types.ts'
 
 const NAME_BYTES_MAX = 128
 const BYTES_MIN = 65_536
-/** The lowest node limits that fit the smallest part, with the headers of a whisper and a channel. */
+/** The lowest message limits of a node that still fit the smallest message part, plus the whisper and channel headers. */
 const MESSAGE_BYTES_MIN = 1_024
 const MESSAGE_FRAMES_MIN = 3
 const ID = /^([\da-f]{16})-([1-9]\d{0,14})(?:@(.+))?$/s
@@ -40,7 +40,7 @@ export interface FeedSettings extends GivenLimits {
   readonly validators: KeyValidators | undefined
 }
 
-/** What the id of an entry says. */
+/** The parsed id of an entry. */
 export interface EntryId {
   readonly epoch: string
   readonly number: number
@@ -143,7 +143,7 @@ export function entryOf(lyre: Lyre, given: unknown, options: AppendOptions): Ent
   return { value, isJson, to, expiresMs: expires ? Math.round(expiresMs) : undefined }
 }
 
-/** The value for a handler, which may keep and change it. Undefined if it is not the JSON that it claims to be. */
+/** Decodes an entry's value into a copy that the handler may keep and change. Undefined if its JSON is invalid. */
 export function valueOfEntry({ value, isJson }: Entry): unknown {
   if (!isJson) return new Uint8Array(value)
   try {
@@ -153,12 +153,12 @@ export function valueOfEntry({ value, isJson }: Entry): unknown {
   }
 }
 
-/** The id names the reader, so that delivered() knows it after the entry is deleted. */
+/** Formats an entry id. It includes the recipient, so that delivered() still knows the recipient after the entry is deleted. */
 export function formatId({ epoch, number, to }: EntryId): string {
   return to === undefined ? `${epoch}-${number}` : `${epoch}-${number}@${to}`
 }
 
-/** @throws UsageError if it is no id. */
+/** Parses an entry id. @throws UsageError if it is malformed. */
 export function parseId(id: string): EntryId {
   const [, epoch, number, to] = (typeof id === 'string' && ID.exec(id)) || []
   if (epoch === undefined) {

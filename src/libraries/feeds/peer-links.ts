@@ -1,4 +1,4 @@
-// Carries the messages of a feed over its channel. The node is also its own peer, so that it reads its logs like any others.
+// Carries the messages of a feed over its channel. The node is also its own peer, so it reads its own logs like those of others.
 // Spec: feeds.md.
 
 import { cut, type Uuid } from '../../../protocol/base/bytes.ts'
@@ -43,7 +43,7 @@ export interface Member extends Pick<Hello, 'isReader' | 'isKeeper'> {
 export interface LinkHandlers {
   readonly message: (member: Member, message: FeedMessage) => void
   readonly exit: (uuid: Uuid) => void
-  /** isFree() has become true. */
+  /** Called when backpressure from a peer ends, so that isFree() is true again. */
   readonly free: (uuid: Uuid) => void
 }
 
@@ -55,8 +55,8 @@ interface Link {
 }
 
 /**
- * Identifies a node across restarts: its name, unless that is only the beginning of its uuid. Then it is its stable id, after the
- * prefix that a list of devices has given to the name.
+ * Identifies a node across restarts. The key is normally its name. If the name is just the start of its uuid, the key is its stable id
+ * instead, with any device prefix of the name.
  */
 export function keyOf({ uuid, name, headers }: Pick<Peer, 'uuid' | 'name' | 'headers'>): string {
   const prefix = name.slice(0, name.lastIndexOf('/') + 1)
@@ -112,7 +112,7 @@ export class Links {
     return [...this.#links.values()].flatMap(({ member }) => member ?? [])
   }
 
-  /** The key of its acknowledgements, if it is a reader with a disk. */
+  /** The key under which a member's acknowledgements are stored, if it is a reader with a disk. */
   readerKeyOf({ uuid, key }: Member): string {
     const { lyre } = this.#scope
     return readerKeyOf(
@@ -127,18 +127,18 @@ export class Links {
     for (const uuid of [this.#self.uuid, ...this.#links.keys()]) this.#greet(uuid)
   }
 
-  /** Whether a list of devices has given the node another name than that of `self`. */
+  /** Whether the list of devices has renamed the node since `self` was last updated. */
   get isRenamed(): boolean {
     return this.#scope.lyre.name !== this.#self.name
   }
 
-  /** Takes the present name of the node. A running reader must not see that happen. */
+  /** Updates `self` to the node's current name. Do not call it while a reader is running. */
   followName(): void {
     const { lyre } = this.#scope
     this.#self = { ...this.#self, name: lyre.name, key: keyOf(lyre) }
   }
 
-  /** Makes peers repeat the logs and the relayed acknowledgements that this node may have ignored (feeds.md 9.7). */
+  /** Resends HELLO, so that peers repeat the logs and relayed acknowledgements that this node may have ignored (feeds.md 9.7). */
   greetAgain(): void {
     const isPuller = this.#self.isReader || this.#self.isKeeper
     for (const { uuid, isKeeper } of this.members) if (isPuller || isKeeper) this.#greet(uuid)

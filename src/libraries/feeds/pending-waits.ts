@@ -1,15 +1,15 @@
-// The pending calls of fetched() and delivered(). A change polls only the affected ones, so the cost per call does not grow with their
-// number.
+// Tracks the pending calls of fetched() and delivered(). A change rechecks only the affected calls, so the cost per call stays the same
+// however many are pending.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Range } from '../../../protocol/feeds/ranges.ts'
 import { WaitIndex } from '../../../protocol/feeds/wait-index.ts'
 import { type NodeClock, ResettableTimer, Waiters } from '../kit.ts'
 
-/** One call. Its settle() polls it. */
+/** One pending call of fetched() or delivered(). Its settle() rechecks its condition. */
 export type Wait = Waiters
 
-/** All waits of a feed. A single proxy among the feed's own waiters notifies them of each change, and of the close. */
+/** All pending calls of a feed. One shared entry in the feed's own `Waiters` notifies them of each change, and of the close. */
 export class Waits {
   readonly #clock: NodeClock
   readonly #ofFeed: Waiters
@@ -24,7 +24,7 @@ export class Waits {
     this.#changed = changed
   }
 
-  /** Runs a call with a wait of its own. */
+  /** Creates a `Wait`, passes it to `call`, and tracks it until the call has ended. */
   async run<Result>(call: (wait: Wait) => Promise<Result>): Promise<Result> {
     const clock = this.#clock
     const timer = (callback: () => void) => new ResettableTimer(clock, callback)
@@ -56,7 +56,7 @@ export class Waits {
   }
 }
 
-/** The target of a wait: a number of a log, for the reader `to` or for any. */
+/** What a wait is for: an entry number in a log, confirmed by the reader `to`, or by any reader if `to` is undefined. */
 export interface WaitTarget {
   readonly logId: string
   readonly to: string | undefined
@@ -84,12 +84,12 @@ export class WaitGroups<Extra = never> {
     return this.#byLog.keys()
   }
 
-  /** The lines of a log, by `to`. */
+  /** The wait groups of a log, keyed by `to`. */
   of(logId: string): ReadonlyMap<string | undefined, WaitGroup<Extra>> {
     return this.#byLog.get(logId) ?? new Map()
   }
 
-  /** A wait has one place at a time. */
+  /** Indexes a wait under `target`, replacing its previous target. */
   put(wait: Wait, target: WaitTarget): WaitGroup<Extra> {
     this.delete(wait)
     const { logId, to, number } = target
@@ -113,7 +113,7 @@ export class WaitGroups<Extra = never> {
   }
 }
 
-/** Polls the waits of a line for which something has been decided. */
+/** Rechecks the waits in a group whose entry numbers are within the `decided` ranges. */
 export function settleGroup({ awaited }: WaitGroup<unknown>, decided: readonly Range[]): void {
   for (const wait of awaited.handleDecided(decided)) wait.settle()
 }

@@ -18,7 +18,7 @@ import type { Store } from './store/types.ts'
 /** The delay before the position is saved, which bounds the work that is repeated after a power cut. */
 const SAVE_MS = 5_000
 
-/** The position of the reader of one feed, over all its calls of read(). */
+/** The read position in one feed, which persists across calls of read(). */
 export class PositionFile {
   readonly bookmark: Bookmark
   readonly #context: FeedContext
@@ -50,7 +50,7 @@ export class PositionFile {
     return latest && this.#readerOf(latest.name).name
   }
 
-  /** A reader begins under the name of this node. */
+  /** Switches to the position for this node's current name. Call it when a reader starts. */
   use(): void {
     const { bookmark } = this
     const { key } = this.#context.links.self
@@ -71,8 +71,8 @@ export class PositionFile {
   }
 
   /**
-   * Saves what has changed. Acknowledgements also go out if the disk fails, because the handler has finished. It never rejects.
-   * @param isUrgent false lets the position wait for the next sync of `syncMs`.
+   * Saves any changes, and never rejects. Acknowledgements are sent even if the save fails, because the handler has finished.
+   * @param isUrgent if false, the save may wait for the next periodic sync (`syncMs`).
    */
   save(isUrgent = true): Promise<void> {
     this.#timer.clear()
@@ -121,7 +121,7 @@ export class PositionFile {
     return { reader, name: key === links.self.key ? links.self.name : key }
   }
 
-  /** The acknowledgements that have changed, or all. Those of the folder's former names are marked as forgotten (feeds.md 7.7). */
+  /** Builds the changed acknowledgements, or all. Those under this reader's former names are marked as forgotten (feeds.md 7.7). */
   #takeAcks(isAll: boolean): Ack[] {
     const { bookmark } = this
     const isTransient = this.#context.settings.memory

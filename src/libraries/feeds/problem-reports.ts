@@ -101,7 +101,7 @@ export class Reports {
     this.#scope.lose('feed-dropped', 1, () => text, { subject: this.feed, topic: 'readers' })
   }
 
-  /** The read position was full, and has evicted a writer that may return. */
+  /** Reports that the read position tracks too many writers, and has evicted one that may return. */
   handleDroppedWriter(): void {
     const textOf = (sum: number): string =>
       `the reader of the feed ${this.feed} knows too many writers, and has forgotten ${sum}, whose entries may come again: give each writer a state folder, and keep it`
@@ -110,19 +110,19 @@ export class Reports {
     this.#scope.lose('feed-dropped', 1, textOf, { subject: this.feed, topic, severity: 'warning' })
   }
 
-  /** fetched() waits for entries that a keeper has taken and deleted. */
+  /** Warns that fetched() is waiting for entries that a keeper has copied and then deleted. */
   handleShortKeeper(name: string): void {
     const text = `the keeper ${name} has deleted entries of the feed ${this.feed} that no other node has fetched: raise bytesMax (--max) or keepMs there, or start a reader`
     this.#scope.warn('feed-waiting', text, { subject: this.feed, topic: `${this.feed} ${name}` })
   }
 
-  /** A reader ends after `idleMs`, without knowing what some nodes have. */
+  /** Warns that read() ends after `idleMs` although some nodes have not said which entries they have. */
   handleUnanswered(doubt: string): void {
     const text = `entries of the feed ${this.feed} may remain unread, because ${doubt}: read again later`
     this.#scope.emitWarning('feed-waiting', text, { quietMs: 0 })
   }
 
-  /** The node stops while the handler runs. */
+  /** Warns that the node is stopping while the read handler is still running. */
   handleCutOff(): void {
     const text = `the node stops before the reader of the feed ${this.feed} has finished its entry, which will come again: give stop() a longer lingerMs, and do not await it in the handler`
     this.#scope.emitWarning('stop-hook-failed', text)
@@ -165,13 +165,13 @@ export class Reports {
     this.#scope.lose('feed-invalid', 1, textOf, { subject: this.feed, topic })
   }
 
-  /** Only a node with this name would get the entry. */
+  /** Warns that `to` is the uuid of no present peer, so that it is treated as a node name. */
   handleUuidAsName(to: string): void {
     const text = `no present peer has the uuid ${to}, so the entry of the feed ${this.feed} waits for a node with that name: for an absent node, give its name`
     this.#scope.emitWarning('feed-waiting', text, { topic: `${this.feed} ${to}` })
   }
 
-  /** A peer has sent something unreadable, or too much. */
+  /** Counts and warns of an ignored message, such as one that is unreadable or exceeds a limit. */
   refuse(peer: string, reason: string): void {
     this.#refusedCount++
     const text = `the feed ${this.feed} ignores a message of ${peer}: ${reason}`
@@ -180,7 +180,7 @@ export class Reports {
 
   samples({ bytes, readers }: FeedStatus): ReturnType<MetricSource> {
     const { feed } = this
-    // Of readers with one name, the largest backlog counts.
+    // If several readers share a name, report the largest backlog.
     const backlogs = new Map(readers.toReversed().map(({ name, backlog }) => [name, backlog]))
     return {
       lyre_feed_entries_total: Object.entries(this.entries).map(([outcome, value]) => ({

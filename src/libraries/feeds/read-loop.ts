@@ -1,4 +1,4 @@
-// One call of read(): passes entries to the handler, and notes in the position what is finished.
+// Runs one call of read(): passes entries to the handler, and records the finished ones in the read position.
 // Spec: feeds.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -31,7 +31,7 @@ import type { PositionFile } from './position-file.ts'
 import { Seeking } from './start-position.ts'
 import type { FeedEntry, FeedGap } from './types.ts'
 
-/** Yield to the event loop this often, or a blocking handler would starve heartbeats, signals and saving for a whole backlog. */
+/** How often to yield to the event loop. Otherwise a blocking handler would starve heartbeats, signals and saves during a backlog. */
 const YIELD_MS = 20
 /** How long holders have to find the entry `from` on their disks, once all nodes have answered. */
 const SEEK_MS = 10_000
@@ -58,11 +58,11 @@ export class Reading {
   readonly #handlers: ReadingHandlers
   readonly #calls: CallStore
   readonly #idleMs: number
-  /** Entries that were due, but expired or unreadable. They count as fetched. */
+  /** Entries for this reader that were skipped as expired or unreadable. They are still reported as fetched. */
   readonly #useless = new WeakMap<RemoteLog, readonly Range[]>()
   /** The origins whose writers have no disk. */
   readonly #transient = new RecentMap<string, true>(TRANSIENT_MAX)
-  /** The nodes that have not answered the search, and have not described their logs later. */
+  /** The nodes that have neither answered the search for holders nor announced their logs since. */
   #unheard = new Set<Uuid>()
   /** Undefined until the search for holders has ended. */
   #synced: Synced | undefined
@@ -185,7 +185,7 @@ export class Reading {
     const { clock } = this.#context
     const { pulling } = this
     const idleAt = this.#handledAt + this.#idleMs
-    // The puller may have a timer that is due at the same instant.
+    // Run the puller first, because its own timer may be due at the same instant.
     pulling.proceed()
     if (clock.now() < idleAt) timer.set(idleAt)
     else if (pulling.puller.isBusy(clock.uptime())) timer.within(BUSY_MS)
@@ -203,7 +203,7 @@ export class Reading {
     const { cause } = gap
     const former = finishedIn(this.#bookmark.formerBranchPositionsOf(origin), remote.epochRanges)
     const seenCount = countOf(intersect(intersect([gap], remote.unread), former))
-    // It is unknown which of those entries were addressed to the current name, so together they count as one loss.
+    // Count the entries passed under a former name as one loss, because it is unknown which were addressed to the current name.
     const count = gap.count - seenCount + Number(seenCount > 0 && this.#bookmark.hasSkippedOwn)
     if (count > 0) this.#handlers.gap({ writer, count, cause })
     await bulkOf(this.#handlers.entry)?.([])
@@ -233,13 +233,13 @@ export class Reading {
         handledIn(formerBranchPositions, epochRanges),
       ]
       for (const batch of batches) {
-        // All lower numbers are older still, also those that no holder has.
+        // This batch predates the start, so mark all lower numbers as finished, even those that no holder has.
         if (isOlder(batch, delivery.arrivedAt, this.#seeking.startAt)) {
           for (const before of upTo(batch.first - 1)) finish(before, true)
         }
         for (const [index, entry] of batch.entries.entries()) {
           if (clock.now() >= this.#yieldAt) await this.#yieldToEventLoop()
-          // Entries that the handler has got in bulk are finished, also if the reading ends.
+          // Stop if reading has ended, unless the handler already got these entries in bulk, so that they must be marked as finished.
           if (this.pulling.hasEnded && inBulk === undefined) return true
           if (inBulk === undefined && !this.pulling.counts(delivery)) return false
           const number = batch.first + index
@@ -267,7 +267,7 @@ export class Reading {
         }
       }
     }
-    // Save now, because saveFeed() can deduplicate against its files only until somebody moves them away.
+    // Save the position now, because saveFeed() can no longer detect repeated entries once somebody moves its files away.
     if (inBulk !== undefined) await this.#file?.save([...inBulk.values()].some(({ to }) => to))
     return true
   }
@@ -277,7 +277,7 @@ export class Reading {
     this.#context.authority.checkSkip(to)
   }
 
-  /** Whether an entry is for the handler, unless it has expired. @param former what the folder has finished under other names. */
+  /** Whether the handler should get an entry, ignoring expiry. @param former the entries finished under the reader's former names. */
   #isDue(
     { arrivedAt }: ReceivedDelivery,
     batch: Batch,
@@ -289,7 +289,7 @@ export class Reading {
     return to === undefined ? !rangeAt(former, number) : to === this.#context.links.self.name
   }
 
-  /** @returns the entries that the handler has got, by number. Undefined if it takes only one at a time. */
+  /** Passes a whole delivery to a bulk handler. @returns the passed entries by number, or undefined for an ordinary handler. */
   async #passInBulk(
     delivery: ReceivedDelivery,
     formerBranchPositions: readonly BranchPosition[],

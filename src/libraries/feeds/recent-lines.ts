@@ -3,9 +3,9 @@
 
 import type { DiskFile } from '../kit.ts'
 
-/** How long the deletion may come after the end of the copy. */
+/** How long written lines stay buffered: the longest expected delay between copying a file and deleting it. */
 const RECENT_MS = 10_000
-/** So many files stay open, and have their recent lines in memory. */
+/** The most files that stay open with their recent lines in memory. */
 const FILES_MAX = 8
 
 interface Watched {
@@ -29,7 +29,7 @@ export class RecentLines {
     return this.#files.size === 0
   }
 
-  /** Takes over the open file. @param bytes its size with the content. */
+  /** Buffers `content`, and takes ownership of the open file. @param bytes the file's size after `content` was written. */
   async add(number: number, opened: DiskFile, bytes: number, content: Uint8Array): Promise<void> {
     const writes = this.#files.get(number)?.writes ?? []
     writes.push({ at: this.#now(), content })
@@ -43,7 +43,7 @@ export class RecentLines {
     const lost: Uint8Array[][] = []
     for (const [number, file] of [...this.#files]) {
       const since = this.#now() - RECENT_MS
-      // A network disk fails for a file that another machine has deleted.
+      // Treat an error as a deletion, because on a network disk, stat() fails if another machine has deleted the file.
       const stats = await file.opened.stat().catch(() => undefined)
       const isLost = stats === undefined || stats.nlink === 0 || stats.size < file.bytes
       if (isLost) lost.push(file.writes.map(({ content }) => content))
@@ -53,7 +53,7 @@ export class RecentLines {
     return lost
   }
 
-  /** The lines are synced, so a failure to close loses nothing. */
+  /** Drops a file's buffered lines and closes it. A failure to close is ignored, because the lines are already synced. */
   async forget(number: number): Promise<void> {
     const file = this.#files.get(number)
     this.#files.delete(number)

@@ -1,4 +1,4 @@
-// Saves what a node knows of others: the acknowledgements of readers, its keepers, and what writers have declared gone.
+// Persists what a feed knows about other nodes: readers' acknowledgements, known keepers, and entries that writers declared gone.
 // Spec: feeds.md.
 
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -24,7 +24,7 @@ import type { Reports } from './problem-reports.ts'
 import { loadState } from './store/journal.ts'
 import type { Store } from './store/types.ts'
 
-/** Peers resend all of this when they connect, so it is saved rarely, and even less often if `syncMs` is set to spare an SD card. */
+/** Save delays. Peers resend this state when they connect, so it is saved rarely, and more rarely with `syncMs`, to spare an SD card. */
 const [SOON_MS, SAVE_MS, SPARING_MS] = [2_000, 30_000, 300_000]
 /** The byte budget for state that may be dropped. The acknowledgements of persistent readers are always saved. */
 const SPARE_BYTES_MAX = 262_144
@@ -39,9 +39,9 @@ export interface SavedPeerStates {
 export class PeerStates {
   readonly acks: Acks
   readonly losses: Losses
-  /** Called when somebody asks to forget a reader, which may be that of this folder. */
+  /** Called on a request to forget a reader, because the request may be about this node's own reader. */
   onForget: (nameOrId: string) => void = () => {}
-  /** The acknowledgements of this node's reader, by ownKeyOf(). Its position saves them. */
+  /** The acknowledgements of this node's reader, by ownKeyOf(). They are saved with the read position, not by this class. */
   readonly #own = new Map<string, Ack>()
   readonly #store: Store
   readonly #settings: FeedSettings
@@ -51,7 +51,7 @@ export class PeerStates {
   readonly #lyre: Lyre
   /** The folder's clock (`Store.time`) minus clock.now(). */
   readonly #timeOffset: number
-  /** The replaced devices whose readers were retired. Later readers with their names are those of their successors. */
+  /** The ids of replaced devices whose readers were already retired. A later reader with such a name belongs to the successor. */
   readonly #replaced: Set<string>
   #savedReplacedCount: number
   #expectedReaders: ExpectedReaders | undefined
@@ -106,7 +106,7 @@ export class PeerStates {
     return this.#own.get(ownKeyOf(ack)) === ack
   }
 
-  /** An acknowledgement without branch positions withdraws the previous one, unless it announces the reader. */
+  /** Stores an acknowledgement of our reader. Without branch positions, it withdraws the last one, unless it announces the reader. */
   handleOwn(ack: Ack): void {
     if (ack.branchPositions.length === 0 && ack.origin !== NO_ORIGIN)
       this.#own.delete(ownKeyOf(ack))
@@ -127,7 +127,7 @@ export class PeerStates {
     return hasChanged
   }
 
-  /** @returns whether the acknowledgement counts. */
+  /** Handles a DONE message from a peer. @returns whether its acknowledgement was accepted. */
   handleDone({ ack, isRelayed }: Done): boolean {
     const { origin, reader, name, isForgotten } = ack
     if (isForgotten && reader === '') return this.forget(name)
@@ -140,11 +140,11 @@ export class PeerStates {
     const own = this.#own.get(ownKeyOf(ack))
     if (!isHeld || (own !== undefined && !own.isForgotten)) return false
     const known = this.acks.of(origin, name).find((it) => it.reader === reader)
-    // A reader announces itself on every connection. Saving that each time would wear out an SD card.
+    // Ignore a repeated announcement: a reader sends one on every connection, and saving each would wear out an SD card.
     if (origin === NO_ORIGIN && known && !known.isForgotten === !isForgotten) return false
     if (!this.#put(ack, isRelayed)) return false
     this.#saveLater(known === undefined || isForgotten === true)
-    // A keeper with an earlier Lyre still expects the readers of revoked devices.
+    // Check for revoked devices, because a keeper with an earlier Lyre still relays acknowledgements of their readers.
     if (isRelayed && known === undefined) this.retireRevoked()
     return true
   }
@@ -159,7 +159,7 @@ export class PeerStates {
     return hasForgotten
   }
 
-  /** No longer expects the readers of revoked devices. @returns whether there was one. */
+  /** Marks the readers of revoked devices as forgotten. @returns whether there were any. */
   retireRevoked(): boolean {
     const { rights } = this.#authority
     const formers = [...rights.formers.values()].filter(({ id }) => !this.#replaced.has(id))
@@ -173,7 +173,7 @@ export class PeerStates {
     )
   }
 
-  /** Saves what has changed, with the next sync if there is `syncMs`. It never rejects. */
+  /** Saves any changes. With `syncMs`, the write may wait for the next sync. It never rejects. */
   async save(): Promise<void> {
     this.#timer.clear()
     if (!this.#isChanged) return
@@ -199,7 +199,7 @@ export class PeerStates {
     }
   }
 
-  /** The readers of these acknowledgements are no longer expected. @returns whether one was. */
+  /** Marks the readers of these acknowledgements as forgotten. @returns whether any of them was still expected. */
   #retire(acks: readonly Ack[]): boolean {
     const expected = acks.filter((it) => !it.isForgotten && !this.isOwn(it))
     for (const ack of expected) this.#put({ ...ack, isForgotten: true }, false)
@@ -229,7 +229,7 @@ export class PeerStates {
   }
 }
 
-/** A device can invent any number of names, but all of them have its prefix. */
+/** The device prefix of a reader's name. Used to group readers, because one device can invent any number of names. */
 function deviceOf({ name }: Ack): string {
   return name.split('/', 1)[0] as string
 }

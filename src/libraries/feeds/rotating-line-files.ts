@@ -14,7 +14,7 @@ interface LineFile {
   bytes: number
 }
 
-/** The files `PREFIX00000001.ndjson` and so on. The empty file `.PREFIX00000001.used` has the highest number so far. */
+/** The files `PREFIX00000001.ndjson` and so on. The name of the empty file `.PREFIX00000001.used` records the highest number used. */
 export class LineFiles {
   readonly #disk: Disk
   readonly #folder: string
@@ -35,7 +35,7 @@ export class LineFiles {
     this.#ownLine = ownLine
   }
 
-  /** The highest number so far. */
+  /** The highest file number used so far. */
   get used(): number {
     return this.#used
   }
@@ -54,7 +54,7 @@ export class LineFiles {
     return this.#files.reduce((sum, { bytes }) => sum + bytes, 0)
   }
 
-  /** Passes the whole lines of each own file, and cuts off a line that a power cut or a full disk has torn. */
+  /** Calls `take` with each complete line of this series, and truncates a last line that a power cut or a full disk has torn. */
   async load(take?: (line: string, file: number) => void): Promise<void> {
     const disk = this.#disk
     const names = await disk.readdir(this.#folder)
@@ -74,7 +74,7 @@ export class LineFiles {
       if (content === undefined) continue
       const lines = new TextDecoder().decode(content).split('\n')
       const [first = ''] = lines
-      // An own file may be empty, torn or damaged. A whole line of another form is from the user.
+      // Skip the user's files, which start with a complete line in another format. Our own may be empty, torn or damaged.
       if (!this.#ownLine.test(first) && (!isExpected || isWholeLine(first))) continue
       highest = Math.max(highest, number)
       const end = content.lastIndexOf(LINE_FEED) + 1
@@ -83,7 +83,7 @@ export class LineFiles {
       if (take) for (const line of lines) if (isWholeLine(line)) take(line, number)
       const file = { number, bytes }
       this.#files.push(file)
-      // A process that was killed may have written a line without syncing it. From now on that line counts as saved.
+      // Repair and fsync the last file, because a killed process may have left an unsynced line that now counts as saved.
       const mend = async (opened: DiskFile) => {
         if (bytes < content.length) await opened.truncate(bytes)
         if (isUnended) await opened.write(Uint8Array.of(LINE_FEED), 0, 1, file.bytes++)
@@ -128,7 +128,7 @@ export class LineFiles {
     return this.#recent.close()
   }
 
-  /** @returns how many lines the file has taken. It takes none if it is full, or if somebody has moved or changed it. */
+  /** Appends as many lines as fit. @returns their count, which is 0 if the file is full, or somebody has moved or changed it. */
   async #fill(
     file: LineFile,
     lines: readonly Uint8Array[],
@@ -166,11 +166,11 @@ export class LineFiles {
     return count
   }
 
-  /** Starts the next file. @param content appears with it by atomic rename, so a copy of the file cannot miss it. */
+  /** Starts the next file. @param content its initial content, put in place by atomic rename so that a copy cannot miss it. */
   async #begin(content?: Uint8Array): Promise<void> {
     const disk = this.#disk
     let number = this.#used + 1
-    // A file of the user may have the next name.
+    // Skip numbers whose names are taken by files of the user.
     while (await unlessMissing(disk.lstat(this.#pathOf(number)))) number++
     await this.#measure(this.#files.slice(-1))
     await disk.mkdir(this.#folder, { recursive: true })
@@ -223,7 +223,7 @@ export class LineFiles {
   }
 }
 
-/** An editor may remove the last line feed. Each line is an object, so a torn one is never valid JSON. */
+/** Whether a line is complete. Tests for valid JSON, which a torn line never is, because an editor may remove the last line feed. */
 function isWholeLine(line: string): boolean {
   try {
     JSON.parse(line)

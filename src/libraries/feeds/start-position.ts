@@ -21,7 +21,7 @@ export class Seeking {
   readonly #clock: NodeClock
   /** Until this uptime, a log that is first announced as empty counts as older than the start. */
   readonly #listensUntil: number
-  /** The logs that holders have described until then. */
+  /** The ids of the logs that holders have announced before `#listensUntil`. */
   readonly #seen = new Set<string>()
 
   /** @param moved called when the bookmark has changed. */
@@ -53,7 +53,7 @@ export class Seeking {
     this.startAt = holds ? start.uptime : Number.NEGATIVE_INFINITY
   }
 
-  /** An empty log has no age to compare. If it is empty when first seen, its numbers count as older than the start (feeds.md 4.9). */
+  /** For `from: 'now'`, skips all numbers of a log that is empty when first seen, since it has no age to compare (feeds.md 4.9). */
   handleHave({ logs }: Have): void {
     if (this.#listensUntil === 0 || this.#clock.uptime() > this.#listensUntil) return
     for (const { id, origin, epochRanges, ranges } of logs) {

@@ -25,7 +25,7 @@ import type { FeedStatus, PeerFeedStatus } from './types.ts'
 /** Statuses go only to the members of this group, so they cause no traffic while no node lists feeds. */
 const GROUP = 'lyre/feeds'
 const PUBLISH_MS = 1_000
-/** How many readers a status has, and how many of them its live value has. */
+/** The most readers listed in a local status, and in the status that is published as a live value. */
 const [READERS_MAX, PUBLISHED_READERS_MAX] = [256, 32]
 const ROLES = ['writer', 'reader', 'keeper'] as const
 const RIGHT_OF_ROLE = { writer: 'append', keeper: 'keep' } as const
@@ -35,7 +35,7 @@ const watchStatuses = perNode((lyre) => {
   lyre.join(GROUP)
 })
 
-/** The readers with the largest backlogs come first. */
+/** Builds the status of a feed, with its readers sorted by backlog, largest first. */
 export function statusOf({ store, links, peerStates, reports }: FeedContext): FeedStatus {
   const logs = store.logs()
   const { self, members } = links
@@ -50,7 +50,7 @@ export function statusOf({ store, links, peerStates, reports }: FeedContext): Fe
   const present = new Map<string, { name: string; backlog: number }>()
   for (const member of [self, ...members].filter(({ isReader }) => isReader)) {
     const [{ key, name }, full] = [member, links.readerKeyOf(member)]
-    // The acknowledgements of transient readers, and of earlier versions, name no folder.
+    // Fall back to the short key, because acknowledgements from transient readers and from an earlier Lyre have no folder id.
     present.set(known.has(full) || !known.has(key) ? full : key, { name, backlog: entries })
   }
   const keys = new Set(present.keys())
@@ -83,7 +83,7 @@ export class StatusValue {
     this.#context = context
     this.#timer = context.scope.timer(() => this.publish())
     context.scope.own(() => this.#set(undefined))
-    // A node that asks once must not get a status that is a second old.
+    // Publish at once when a node joins the group, because it may read the status only once and must not get a stale one.
     context.scope.on(context.scope.lyre, 'join', ({ group }) => group === GROUP && this.publish())
   }
 
@@ -107,7 +107,7 @@ export class StatusValue {
         group: GROUP,
       })
     } catch (error) {
-      // The program has used up the live values. The feed works without this one.
+      // Ignore that the program has reached the limit on live values, because the feed works without publishing its status.
       if (!(error instanceof UsageError)) throw error
     }
   }

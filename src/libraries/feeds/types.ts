@@ -4,7 +4,7 @@ import type { EventEmitter } from 'eventemitter3'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { StandardSchema } from '../kit.ts'
 
-/** How a node takes part in a feed. `bytesMax`, `keepMs` and `whenFull` are saved with the feed, and hold until you give others. */
+/** Options of openFeed(). `bytesMax`, `keepMs` and `whenFull` are saved with the feed, and apply until you pass other values. */
 export interface FeedOptions<Value = unknown, Input = Value> {
   /**
    * A synchronous validator for all entries, such as `z.object({ litres: z.number() })`. append() refuses an invalid value. read() gets
@@ -16,22 +16,22 @@ export interface FeedOptions<Value = unknown, Input = Value> {
   /** How long this node keeps entries, in milliseconds. Default: Infinity, which is until `bytesMax` is reached. */
   readonly keepMs?: number | undefined
   /**
-   * With `refuse`, no limit deletes an entry of this node before all known readers, and at least one, have finished it. append()
-   * then rejects with a FeedFullError. Default: `delete`.
+   * With `refuse`, this node's entries are never deleted until all known readers, and at least one, have finished them. When the feed is
+   * full, append() rejects with a FeedFullError instead. Default: `delete`.
    */
   readonly whenFull?: 'delete' | 'refuse' | undefined
   /**
-   * Spares an SD card: append() resolves before the entry is synced, and a power cut or a crash can lose the entries of this
-   * many milliseconds. Default: 0, which syncs first.
+   * Delays syncing by up to this many milliseconds, to spare an SD card. append() then resolves before the entry is synced, so a power cut
+   * or a crash can lose the entries of that period. Default: 0, which syncs first.
    */
   readonly syncMs?: number | undefined
   /** Stores copies of the entries of all writers, for readers that are absent. Default: false. */
   readonly keeper?: boolean | undefined
-  /** Keeps entries and positions in memory, so that they end with the feed. The node then needs no `state`. Default: false. */
+  /** Keeps entries and positions only in memory, until the feed closes. The node then needs no `state`. Default: false. */
   readonly memory?: boolean | undefined
 }
 
-/** For whom an entry is, and for how long. */
+/** Options of append(): the recipient and the expiry of an entry. */
 export interface AppendOptions {
   /** The node that reads the entry: its name, or a present peer or its uuid. Other readers skip it, but it is not hidden from them. Default: all readers. */
   readonly to?: string | Peer | undefined
@@ -44,22 +44,22 @@ export interface ReadOptions {
   /** Ends the call. */
   readonly signal?: AbortSignal | undefined
   /**
-   * Moves the position first. `start` reads all entries again. `now` skips those that were appended before the call. The id of an
-   * entry goes back or forward to it, and leaves the position with other writers as it is. Default: the saved position.
+   * Moves the read position first. `start` reads all entries again. `now` skips those that were appended before the call. An entry id
+   * moves back or forward to that entry, and leaves the position for other writers unchanged. Default: the saved position.
    */
   readonly from?: string | undefined
   /** Leaves the saved position as it is, and confirms no entry. Default: false. */
   readonly peek?: boolean | undefined
   /**
-   * How long to wait for entries that no present node has, in milliseconds. Then later entries of their writer come first, and the
-   * missing ones follow when they turn up. Default: forever, which keeps the order.
+   * How long to wait for missing entries that no present node has, in milliseconds. After that, their writer's later entries are delivered
+   * first, and the missing ones follow when they turn up. Default: forever, which keeps the order.
    */
   readonly orderWaitMs?: number | undefined
   /** Ends the call when no entry has come for this many milliseconds, and none is on its way. Default: never. */
   readonly idleMs?: number | undefined
 }
 
-/** When to stop waiting. */
+/** The abort signal and timeout of delivered() and fetched(). */
 export interface FeedWaitOptions {
   readonly signal?: AbortSignal | undefined
   /** In milliseconds. Default: forever. */
@@ -73,7 +73,7 @@ export interface FeedEntry<Value = unknown> {
   /** The name of the node that appended it. */
   readonly writer: string
   readonly value: Value
-  /** The name of this node if the entry is for it alone. */
+  /** This node's name if the entry was addressed to it. Undefined if the entry is for all readers. */
   readonly to: string | undefined
   /** The writer's time of day, in milliseconds since 1970. Its clock may have been wrong. */
   readonly writtenAt: number
@@ -83,9 +83,9 @@ export interface FeedEntry<Value = unknown> {
 
 /** The options of saveFeed(). */
 export interface SaveFeedOptions extends Pick<ReadOptions, 'from' | 'orderWaitMs' | 'idleMs'> {
-  /** The folder of the files, which is created. Each feed needs its own. */
+  /** The output folder, which is created if needed. Each feed needs its own. */
   readonly to: string
-  /** Beyond this size, the oldest file is deleted. At least 64 KiB. The folder keeps it until you give another. Default: 64 MiB. */
+  /** The oldest file is deleted beyond this total size. At least 64 KiB. Saved in the folder until you pass another. Default: 64 MiB. */
   readonly bytesMax?: number | undefined
   /** Ends the call. */
   readonly signal?: AbortSignal | undefined
@@ -104,26 +104,26 @@ export interface FeedEvents {
   gap: (gap: FeedGap) => void
 }
 
-/** What one node does with a feed. */
+/** The status of a feed on one node. */
 export interface FeedStatus {
   readonly name: string
-  /** `writer`: it has appended entries. `reader`: read() is running. */
+  /** The node's roles. A `writer` has appended entries, a `reader` is running read(), and a `keeper` stores copies. */
   readonly roles: readonly ('writer' | 'reader' | 'keeper')[]
-  /** How many entries it holds, its own and copies. */
+  /** How many entries the node holds, including copies from other writers. */
   readonly entries: number
   readonly bytes: number
   readonly bytesMax: number
-  /** The readers that it knows, also absent ones unless they had `memory` or are forgotten. `backlog` counts its entries that the reader has not finished. */
+  /** The known readers, except absent ones that had `memory` or are forgotten. `backlog`: entries here that a reader has not finished. */
   readonly readers: readonly {
     readonly name: string
-    /** The first 8 digits of the stable id of its folder. It tells readers with one name apart. */
+    /** The first 8 digits of the stable id of the reader's state folder. Distinguishes readers that share a name. */
     readonly id?: string | undefined
     readonly backlog: number
     readonly isPresent: boolean
   }[]
 }
 
-/** What a peer does with a feed. */
+/** The status of a feed on a peer. */
 export interface PeerFeedStatus extends FeedStatus {
   readonly peer: Peer
 }
@@ -131,7 +131,7 @@ export interface PeerFeedStatus extends FeedStatus {
 /** A feed that a node has opened with openFeed(). It closes when the node stops. */
 export interface Feed<Value = unknown, Input = Value> extends EventEmitter<FeedEvents> {
   readonly name: string
-  /** The name under which this folder has last read the feed. Undefined if it never has. */
+  /** The node name under which the feed was last read with this state folder. Undefined if it was never read. */
   readonly readerName: string | undefined
   /**
    * Adds an entry. It resolves when the entry is on the disk, whether or not a reader is here. If the machine lacks the right `append`,
@@ -163,9 +163,9 @@ export interface Feed<Value = unknown, Input = Value> extends EventEmitter<FeedE
    */
   fetched(options?: FeedWaitOptions): Promise<void>
   /**
-   * Makes this node and all present ones forget an absent reader: it has no backlog, and no feed keeps entries for it. Keepers pass
-   * that on to absent writers. A reader that returns counts again. Other nodes obey only if the machine has the right `keep`.
-   * @param reader its name or its id, as status() has them. A name stands for all absent readers that have it.
+   * Makes this node and all present ones forget an absent reader, so that it has no backlog and no entries are kept for it. Keepers relay
+   * this to absent writers. A reader that returns is tracked again. Other nodes obey only if this machine has the right `keep`.
+   * @param reader its name or its id, as listed by status(). A name selects all absent readers with that name.
    */
   forgetReader(reader: string): Promise<void>
   /** The sizes of the feed on this node, and the backlog of each reader. */

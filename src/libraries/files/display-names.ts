@@ -7,14 +7,14 @@ const LENGTH_MAX = 60
 /** How many entries a message lists. */
 const NAMES_MAX = 5
 
-/** The files and folders of an offer: `photos, notes.txt`. The series depends on it, so it has to stay as it is. */
+/** The default title of an offer: `photos, notes.txt`. Do not change the format, because the series id is derived from it. */
 export function titleOf(names: readonly string[]): string {
   const tops = new Set([...names].sort().map((name) => name.split('/', 1)[0] ?? name))
   const title = [...tops].join(', ')
   return title.length > LENGTH_MAX ? `${title.slice(0, LENGTH_MAX - 1)}…` : title
 }
 
-/** The first entries with their reasons: `app/run.log (it changes all the time) and 2 more`. */
+/** Formats the first few entries with their reasons: `app/run.log (it changes all the time) and 2 more`. */
 export function listOf(entries: readonly LeftOutEntry[]): string {
   const named = entries.slice(0, NAMES_MAX).map(({ name, reason }) => `${name} (${reason})`)
   const more = entries.length > NAMES_MAX ? ` and ${entries.length - NAMES_MAX} more` : ''

@@ -6,7 +6,7 @@ import { LyreError, UsageError } from '../kit.ts'
 /** An offer exceeds `bytesMax`. */
 export class TooLargeError extends UsageError {}
 
-/** Some entries of an offer are not in the folder. The fetch has deleted nothing. */
+/** A fetch could not write some entries of the offer. It has deleted nothing. */
 export class IncompleteFetchError extends UsageError {
   /** Each file, folder and link that is missing, and why. */
   readonly entries: readonly FailedEntry[]
@@ -18,8 +18,8 @@ export class IncompleteFetchError extends UsageError {
 }
 
 /**
- * There is a newer version of the files, which the handler of offers() gets as a new offer. From read(): the file has changed, or no peer
- * has it any more.
+ * The version was replaced by a newer one, which the handler of offers() gets as a new offer. When thrown by read(), the file has changed,
+ * or no peer has it any more.
  */
 export class OfferEndedError extends LyreError {
   override readonly name = 'OfferEndedError'

@@ -12,7 +12,7 @@ export function warningAbout(pattern: string): string | undefined {
   return `exclude reads the quotes, commas and spaces in ${JSON.stringify(pattern)} as part of a name: give each pattern alone`
 }
 
-/** `./x.key` as `/x.key`. */
+/** Converts `./x.key` to the anchored pattern `/x.key`. */
 export function anchored(pattern: string): string {
   return pattern.replace(/^(!?)(\.\/)+/, '$1/')
 }
@@ -20,15 +20,15 @@ export function anchored(pattern: string): string {
 /** A shared file or folder. */
 export interface Top {
   readonly name: string
-  /** As the user gave it. */
+  /** The path as the user gave it. */
   readonly typed: string
-  /** Absolute, and without links. */
+  /** The absolute path, with symlinks resolved. */
   readonly path: string
 }
 
 /**
- * The pattern for the rules of a shared file or folder: in `app`, `app/x.key` becomes `/x.key`.
- * @returns undefined if it does not begin with the path, or if it can match as it is, because there is an `app/app`.
+ * Makes a pattern relative to a shared file or folder: when sharing `app`, `app/x.key` becomes `/x.key`.
+ * @returns undefined if the pattern does not start with the shared path, or can match unchanged because `app/app` exists.
  */
 export async function relativeTo(
   store: FileStore,

@@ -1,5 +1,5 @@
-// The folder into which a version is fetched, and the order of the steps: scan, record, write, rename, delete, fsync. The classes in
-// receiving/ implement them.
+// Writes a fetched version into its folder, by running these steps in order: scan, record, write, rename, delete, fsync. The classes in
+// receiving/ implement the steps.
 
 import type { Manifest, OfferId, SeriesId } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
@@ -35,7 +35,7 @@ const FREE: Finding = { verdict: 'free' }
 /** Where to write an offer. */
 export interface DestinationOptions {
   readonly folder: string
-  /** A folder with an earlier version, which is not changed. */
+  /** A folder with an earlier version, whose content is reused. That folder is not changed. */
   readonly like: string | undefined
   readonly series: SeriesId
   readonly id: OfferId
@@ -44,7 +44,7 @@ export interface DestinationOptions {
   /** The name of the offer. A node with a device key records it together with the proof of the version. */
   readonly name?: string | undefined
   readonly proof?: Proof | undefined
-  /** Whether this fetch takes over the entries that offers of that name have written in other series. */
+  /** Whether to adopt the entries that offers with the same name, but of other series, have written into the folder. */
   readonly inherits?: boolean | undefined
   /** Throws unless this version may replace the one that the folder has. */
   readonly checkOrder: (record: WriteRecord) => void
@@ -64,7 +64,7 @@ export interface DestinationOptions {
   readonly onCheck: (bytes: number) => void
 }
 
-/** Writes the entries of a version, and reads its pieces again for others. */
+/** Writes the entries of a version into a folder, and reads its pieces back to serve them to peers. */
 export class Destination {
   /** The pieces that are here. */
   readonly held: PieceSet
@@ -75,9 +75,9 @@ export class Destination {
   readonly #folders: Folders
   readonly #placer: FilePlacer
   readonly #offered: ReadonlySet<string>
-  /** The files as in the manifest, then folders and links. Empty before check() and after close(). */
+  /** The target state of each entry: files in manifest order, then folders and links. Empty before check() and after close(). */
   #wanted: EntryState[] = []
-  /** The entries that already exist under the version's names, in this folder and in the earlier version. Unused names are absent. */
+  /** What already exists at the version's paths in this folder, by name. `#earlier` is the same for the earlier version. */
   readonly #here = new Map<string, Finding>()
   readonly #earlier = new Map<string, Finding>()
   #foundBytes = 0
@@ -115,7 +115,7 @@ export class Destination {
   }
 
   /**
-   * Finds out what is there already, and writes nothing.
+   * Compares the version with what is already in the folder. It writes nothing.
    * @throws UsageError if something is in the way, or the folder has a later version.
    */
   async check(): Promise<void> {
@@ -142,7 +142,7 @@ export class Destination {
     await this.#tempFiles.check(needed, (bytes) => this.#handleFound(bytes))
   }
 
-  /** Records the version, makes its folders, and uses what is here. @returns the pieces that need not be fetched. */
+  /** Saves the write record, creates the folders, and reuses existing content. @returns the pieces that need not be fetched. */
   async begin(): Promise<PieceSet> {
     const { retryWhileFull, signal, manifest } = this.#options
     const { inspector, like, attributes, failures } = this.#context
@@ -151,14 +151,14 @@ export class Destination {
     await retryWhileFull(() => this.#folders.plan(this.#writable('folder')))
     for (const wanted of this.#writable()) {
       const { name, kind } = wanted
-      // An entry that we did not write has the mode of new entries, unless the user has changed it.
+      // Record an existing untracked entry with the default mode, so that any other mode counts as the user's choice.
       const isUnknown = inspector.record.statesOf(name, kind).length === 0
       if (isUnknown && this.#here.get(name)?.entry?.kind === kind) {
         inspector.record.expect({ name, kind })
       }
       inspector.record.expect(wanted)
     }
-    // Our copies of entries that the publisher left out move here with the switch, and a later version must be able to replace them.
+    // Keep tracking our copies of entries that the publisher left out: the switch moves them here, and a later version may replace them.
     const leftOut = new Set(manifest.leftOut.map(({ name }) => name))
     for (const name of like?.record.names() ?? []) {
       if (like !== undefined && isWithin(name, leftOut)) inspector.record.adopt(like.record, name)
@@ -180,7 +180,7 @@ export class Destination {
     return needless
   }
 
-  /** Writes a correct piece, unless its file has failed. */
+  /** Writes a verified piece, unless its file has already failed. */
   async write(piece: number, content: Uint8Array): Promise<void> {
     const file = this.#fileAt(this.pieces.placeOf(piece).file)
     let isLast = false
@@ -211,7 +211,7 @@ export class Destination {
     if (failures.isEmpty) await this.#tempFiles.end()
     await this.#folders.close((paths) => this.#sync(paths))
     for (const wanted of this.#writable()) {
-      // A folder may be the reason why others have failed, so its state stays unconfirmed for the next fetch.
+      // After a failure, leave folders unconfirmed for the next fetch, because a folder may have caused the failure.
       if (failures.isEmpty || wanted.kind !== 'folder') inspector.record.settle(wanted)
     }
     for (const name of gone) inspector.record.forget(name)
@@ -234,7 +234,7 @@ export class Destination {
     return this.#tempFiles.read(piece)
   }
 
-  /** An entry for which the publisher has no mode keeps the last one that it had. */
+  /** Builds the target state of each entry. If the publisher gives no mode, the entry keeps its last recorded one. */
   #describe(): EntryState[] {
     const { files, folders, links, hashes } = this.#options.manifest
     const { store, inspector, like } = this.#context

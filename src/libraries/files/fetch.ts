@@ -1,4 +1,4 @@
-// A fetch into a folder. It is a Holding from the start, so that peers can download the pieces that have already arrived.
+// Runs one fetch into a folder. The fetch is a `Holding` from the start, so that peers can download the pieces that have arrived.
 
 import { isNewer, type OfferId, type OfferValue } from '../../../protocol/files/files.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
@@ -15,9 +15,9 @@ const FULL_MS = 5_000
 /** The shortest interval at which a node announces how many pieces it has. */
 const ANNOUNCE_MS = 1_000
 
-/** How far a fetch is. */
+/** The progress of a fetch. */
 export interface FetchProgress {
-  /** How many bytes are here. */
+  /** How many bytes are already on the disk. */
   readonly bytes: number
   /** The size of all files. */
   readonly total: number
@@ -42,7 +42,7 @@ export class Fetch implements Holding {
   readonly key: string
   readonly manifest: Uint8Array
   readonly held: PieceSet
-  /** Call its check() before run(). */
+  /** Writes the files. Call `destination.check()` before run(). */
   readonly destination: Destination
   /** Ending this scope also aborts all waits for disk space. */
   readonly #scope: Scope
@@ -83,7 +83,7 @@ export class Fetch implements Holding {
 
   async read(piece: number): Promise<Uint8Array | undefined> {
     const content = await this.destination.read(piece)
-    // The user has changed or removed a file.
+    // Stop serving the version, because the user has changed or removed one of its files.
     if (content === undefined && this.#isOnDisk) this.#hub.remove(this)
     return content
   }
@@ -115,7 +115,7 @@ export class Fetch implements Holding {
     const scope = this.#scope
     const { pieces } = this.destination
     const announceTimer = scope.timer(() => this.#hub.announce(this))
-    // Progress is reported for each piece, so the holders are counted again only when they change.
+    // Cache the number of holders and recount it only on a change, because progress is reported for every piece.
     let holders = 0
     const countHolders = () => {
       holders = this.#hub.holders(this.key, this.id).length
@@ -172,7 +172,7 @@ export class Fetch implements Holding {
     }
   }
 
-  /** Returns an error if there is a newer version. A transfer detects that itself, but a full disk can also block the steps around it. */
+  /** Returns an error if there is a newer version. The transfer checks that too, but a full disk can block the steps outside it. */
   #supersededError(): OfferEndedError | undefined {
     const newest = this.#hub.newest(this.key)
     if (newest === undefined || newest.id === this.id || !isNewer(newest, this.value)) return

@@ -9,7 +9,7 @@ import { OfferEndedError } from './errors.ts'
 import type { FileStore } from './file-store.ts'
 import type { FilesHub } from './hub.ts'
 
-/** Pieces arrive in any order, so they are fetched in batches. A reader buffers two: the one that it yields, and the next. */
+/** Pieces are fetched in batches of this size, because they arrive in any order. A reader buffers the current batch and the next. */
 const BATCH_PIECES = 4
 
 /** The offer whose files are read. */
@@ -26,14 +26,14 @@ interface Version {
   index?: { readonly pieces: PieceTable; readonly files: ReadonlyMap<string, number> }
 }
 
-/** A file among the pieces of a version. */
+/** The range of a version's pieces that holds one file. */
 interface FilePlace {
   readonly pieces: PieceTable
   readonly first: number
   readonly count: number
 }
 
-/** Some pieces of a file, which begin with its piece `from`. */
+/** Consecutive pieces of a file. `from` is the index of the first one within the file. */
 interface Batch {
   readonly name: string
   readonly place: FilePlace
@@ -56,7 +56,7 @@ export class FileReader {
     this.#latest = this.#own
   }
 
-  /** Gets the next pieces of a file. @returns none at its end. @throws UsageError; OfferEndedError; the signal's reason. */
+  /** Fetches a file's pieces from index `from`. @returns [] at its end. @throws UsageError; OfferEndedError; the signal's reason. */
   async readBatch(name: string, from: number, signal: AbortSignal): Promise<Uint8Array[]> {
     const place = await this.#find(this.#own, name, signal)
     if (place === undefined) throw new UsageError(`${this.#own.value.name} has no file ${name}`)
@@ -97,7 +97,7 @@ export class FileReader {
     return { pieces, first, count: end - first }
   }
 
-  /** Gets the missing pieces of a batch from one version. Those that have arrived stay if it fails. */
+  /** Fetches the missing pieces of a batch from one version. On failure, the pieces that have arrived stay in the batch. */
   async #fill(batch: Batch, version: Version, signal: AbortSignal): Promise<void> {
     const { hub, hash, key } = this.#subject
     const { name, place: own, from, contents } = batch
@@ -108,7 +108,7 @@ export class FileReader {
     const first = place.first + from
     const write = async (piece: number, bytes: Uint8Array): Promise<void> => {
       const ownPiece = own.first + from + piece - first
-      // If the file has grown, only its original bytes count. Copy them, because the transfer reuses its buffer.
+      // Cut the piece to its original length, in case the file has grown. slice() also copies it, as the transfer reuses its buffer.
       const content = bytes.slice(0, own.pieces.bytesOf(ownPiece))
       const ownHash = own.pieces.hashOf(ownPiece)
       const isSame = isEqual(pieces.hashOf(piece), ownHash) || isEqual(hash(content), ownHash)

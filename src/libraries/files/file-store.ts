@@ -1,4 +1,4 @@
-// Pieces of files on a disk. Each call opens and closes its file, because an offer can have more files than a process may open.
+// Reads and writes pieces of files. Each call opens and closes its file, because an offer can have more files than a process may open.
 
 import {
   closeAfter,
@@ -15,11 +15,11 @@ export interface FileStore {
   readonly disk: Disk
   /** SHA-256. */
   hash(bytes: Uint8Array): Uint8Array
-  /** A path in a folder. `name` has `/` between its folders. */
+  /** Joins a folder and a relative `name`, which uses `/` as its separator. */
   join(folder: string, name: string): string
-  /** The last name in a path, also for `.`. */
+  /** The base name of a path, after resolving it, so that `.` gives the name of the working folder. */
   nameOf(path: string): string
-  /** The path without links. Fails if there is nothing. */
+  /** Resolves symlinks, like realpath. Fails if the path does not exist. */
   resolve(path: string): Promise<string>
   /** Like lstat, so it follows no symlink. Returns undefined if the path does not exist. */
   stat(path: string): Promise<StoreEntry | undefined>
@@ -33,11 +33,11 @@ export interface FileStore {
   write(path: string, offset: number, content: Uint8Array): Promise<void>
   /** Writes into a file that has to exist. */
   change(path: string, offset: number, content: Uint8Array): Promise<void>
-  /** Syncs files and folders, which may be gone. @throws if one of them may not survive a power failure. */
+  /** Fsyncs files and folders, and ignores missing ones. @throws if one of them may not survive a power failure. */
   syncAll(paths: readonly string[]): Promise<void>
-  /** Resolves when the names in a folder would survive a power failure. The folder may be gone. */
+  /** Fsyncs a folder, so that its entries survive a power failure. A missing folder is ignored. */
   syncFolder(path: string): Promise<void>
-  /** Replaces what is at `to`. */
+  /** Renames an entry, replacing anything at `to`. */
   rename(from: string, to: string): Promise<void>
   /** Removes a file, if it exists. */
   remove(path: string): Promise<void>
@@ -57,7 +57,7 @@ export interface StoreEntry {
   readonly version: string
 }
 
-/** Reads of this size reuse released buffers. A new buffer for each would pile up until the garbage collector runs. */
+/** Reads of this size reuse released buffers, because new ones would pile up until the garbage collector runs. */
 const SPARE_BYTES = 1_048_576
 const spare: WeakRef<ArrayBufferLike>[] = []
 

@@ -7,7 +7,7 @@ import { type FleetStatus, placeOf, readStatus, statusKey } from '../../../proto
 import { type Lyre, perNode, UsageError } from '../kit.ts'
 import { samplesOf } from './metrics.ts'
 
-/** Statuses are live values. These caps leave most of a node's quota of live values to offers and to the program. */
+/** Caps on the published statuses, which are live values. They leave most of the node's quota to offers and to the program. */
 const STATUSES_MAX = 64
 const BYTES_MAX = 16_384
 
@@ -16,13 +16,13 @@ export interface OwnStatus extends Omit<FleetStatus, 'place'> {
   readonly to?: string | undefined
 }
 
-/** The statuses of a node. They are created at the first use. */
+/** Returns the OwnStatuses of a node, and creates it on first use. */
 export const fleetOf = perNode((lyre) => new OwnStatuses(lyre))
 
 /** The statuses that one node publishes for the offers that it fetches. */
 export class OwnStatuses {
   readonly #lyre: Lyre
-  /** By the key of the offer, the oldest first. */
+  /** The published statuses by offer key, oldest first. */
   readonly #published = new Map<string, { readonly status: FleetStatus; readonly bytes: number }>()
   readonly #outcomes = { done: 0, failed: 0 }
 
@@ -38,11 +38,11 @@ export class OwnStatuses {
   }
 
   /**
-   * Publishes a status, also to publishers that start later. It never throws, and shortens long texts and lists.
+   * Publishes a status, which later publishers also receive. It truncates long texts and lists, and never throws.
    * Publish `fetching` before the first piece is offered: a node with all pieces and no status counts as done.
-   * @param key of the offer.
-   * @param given `has` defaults to `id` if the state is `done`, and else to its last value. `to` defaults to its last value.
-   * Undefined withdraws the status.
+   * @param key the key of the offer.
+   * @param given the status, or undefined to withdraw it. `has` defaults to `id` in the state `done`, and otherwise to its last value. `to`
+   * defaults to its last value.
    */
   announce(key: string, given: OwnStatus | undefined): void {
     const former = this.#published.get(key)?.status
@@ -66,7 +66,7 @@ export class OwnStatuses {
     }
   }
 
-  /** A fetch begins to overwrite the node's version. Clears `has` unless it is the same one, because the folder then has a mixture. */
+  /** Call it when a fetch starts writing. Clears `has` if it names another version, because the folder then holds a mix of both. */
   handleWriting(key: string): void {
     const published = this.#published.get(key)
     if (published?.status.has === undefined || published.status.has === published.status.id) return

@@ -1,4 +1,4 @@
-// What a publisher knows about the machines that fetch one of its offers, also about those that have left.
+// Tracks, for a publisher, the machines that fetch one of its offers, including those that have left.
 // Spec: fleet.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -25,17 +25,17 @@ const MEMBERS_MAX = 4_096
 export interface FleetMember {
   /** The most recent node that ran on the machine. */
   readonly peer: Peer
-  /** False after that node has exited. The other fields are then its last ones. */
+  /** False after the machine's node has exited. The other fields then keep their last values. */
   readonly isHere: boolean
-  /** How far it is with the latest version. `behind`: it has not begun with it. `trying`: the version is on trial there. */
+  /** The machine's progress with the latest version. `behind`: it has not started to fetch it. `trying`: the version is on trial. */
   readonly state: FleetState | 'behind'
-  /** The id of the whole version that it has, which may be an earlier one. */
+  /** The id of the complete version that the machine has, which may be an earlier one. */
   readonly version: OfferId | undefined
   /** How much of the latest version it has, from 0 to 1. */
   readonly progress: number
   /** Whether its disk is full. It continues when space is freed. */
   readonly isDiskFull: boolean
-  /** What it cannot get of the latest version, because it runs an earlier Lyre. */
+  /** The entries of the latest version that the machine cannot receive, because it runs an earlier Lyre. */
   readonly lacks: readonly LeftOutEntry[]
   /** Why it failed. The text comes from the peer. */
   readonly failure: FleetFailure | undefined
@@ -68,7 +68,7 @@ type Transferred = Pick<FleetMember, 'progress' | 'isDiskFull' | 'lacks'>
 interface MemberRecord {
   readonly peer: Peer
   status: FleetStatus
-  /** Whether the peer has sent the status itself. For an earlier Lyre, it is derived from the peer's offer and messages. */
+  /** Whether the peer sent the status itself. If false, it runs an earlier Lyre, and the status is derived from its offer and messages. */
   isOwnStatus: boolean
   /** The transfer progress of the version in `status`. */
   transferred: Transferred
@@ -152,7 +152,7 @@ export class FleetView {
     if (published === undefined) return
     if (key === statusKey(published.key)) this.#handleStatus(peer, value)
     else if (key === published.key) {
-      // One message can have both values, and the event of the status may be the next one.
+      // Read the peer's status first, because it may have come in the same message as the offer, with its event still pending.
       if (!this.#records.has(peer.uuid)) {
         const statuses = knownValues(this.#hub.lyre, statusKey(key))
         this.#handleStatus(
@@ -200,7 +200,7 @@ export class FleetView {
     this.#records.set(uuid, { peer, status, isOwnStatus: false, transferred: NOTHING })
   }
 
-  /** A machine that restarts has another uuid, and must not count twice. */
+  /** Removes the records of a machine's earlier nodes, because a restart gives it a new uuid, and it must not be counted twice. */
   #forgetFormerNodes(peer: Peer, { place }: FleetStatus): void {
     if (place === undefined) return
     for (const [uuid, former] of this.#records) {
@@ -218,7 +218,7 @@ export class FleetView {
   }
 }
 
-/** A machine that has returned to the latest version after a later one failed is done. */
+/** A machine's state relative to the latest version. One that rolled back to it, after another version failed, is `done`. */
 function stateOf(status: FleetStatus, latest: OfferId | undefined): FleetMember['state'] {
   if (status.id === latest) return status.state
   return status.state === 'failed' && status.has === latest ? 'done' : 'behind'

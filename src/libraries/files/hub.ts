@@ -1,4 +1,4 @@
-// Connects the files of one node to its channel and its live values.
+// The per-node hub of `lyre/files`: announces and tracks offers as live values, and routes transfer messages over the channel.
 // Spec: files.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -46,11 +46,11 @@ import { PeerProblems, warnOfOffer } from './warnings.ts'
 
 /** How many fetched offers a node serves. Each takes one of its live values. */
 const FETCHED_MAX = 64
-/** A signature doubles the size of a live value. */
+/** The lower limit on served offers in a network with device keys, where a signature doubles the size of each live value. */
 const SIGNED_FETCHED_MAX = 32
-/** How many records of fetches with `memory` a node keeps. */
+/** How many write records a node keeps in memory, for fetches with the option `memory`. */
 const RECORDS_MAX = 256
-/** The key of a live value has at most 255 bytes, and the series is in it. */
+/** The longest group name that fits, beside the series id, into the 255 bytes of a live value's key. */
 const GROUP_BYTES_MAX = 255 - offerKey('0'.repeat(32), '').length
 
 /** Returns the FilesHub of a node, and creates it on first use. */
@@ -64,14 +64,14 @@ export interface HolderRecord {
   readonly value: OfferValue
 }
 
-/** All offers that one node makes, fetches or knows. Keys are those of the live values. */
+/** All offers that one node publishes, fetches or knows of. An offer's `key` is the key of its live value. */
 export class FilesHub {
   readonly lyre: Lyre
   readonly problems: PeerProblems
   readonly signatures: OfferSignatures
   readonly catalog = new VersionCatalog(() => this.signatures.isEnforced)
   readonly machines = new Machines()
-  /** The records of fetches with the option `memory`, by the paths that they would have. */
+  /** The write records of fetches with the option `memory`, keyed by the path that each record file would have. */
   readonly records = new RecentMap<string, string>(RECORDS_MAX)
   readonly #scope: Scope
   readonly #channel: Channel
@@ -89,7 +89,7 @@ export class FilesHub {
   /** The version that each transfer fetches. */
   readonly #transfers = new Map<Transfer, { readonly key: string; readonly version: OfferValue }>()
   readonly #watchers = new Set<(key: string) => void>()
-  /** The fetches of each key that run or wait. */
+  /** A queue for each offer key, which serializes the fetches of that offer. */
   readonly #fetches = new Map<string, SerialQueue>()
   /** Paths that are being written, and the keys of their offers. */
   readonly #claimed = new Map<string, string>()
@@ -120,11 +120,11 @@ export class FilesHub {
     for (const { peer, key, value } of knownValues(lyre)) this.#handleValue(peer, key, value)
     if (!this.signatures.rights.hasDevices) return
     scope.own(this.signatures.rights.watch(() => this.reconsider()))
-    // A node can sign from its first start on.
+    // Announce the offers again after a start, because a node cannot sign them before its first start.
     scope.on(lyre, 'start', () => this.reconsider())
   }
 
-  /** Declares which offers need the right `update` here. Call reconsider() when that changes. @returns a function that undoes this. */
+  /** Registers which offers need the right `update`. Call reconsider() when that changes. @returns a function that unregisters. */
   addInstaller(installs: (group: string, name: string) => boolean): () => void {
     this.#installers.add(installs)
     return () => {
@@ -140,14 +140,14 @@ export class FilesHub {
     return isUpdate ? 'update' : 'share'
   }
 
-  /** Why this node does not take a version, if it does not. It warns as Rights.refusal() does. */
+  /** Why this node refuses a version, or undefined if it accepts it. It warns as Rights.refusal() does. */
   refusal(key: string, value: OfferValue): string | undefined {
     return this.signatures.refusal(key, value, this.rightFor(key, value))
   }
 
   /** The error for a version that this node no longer accepts. */
   #errorOfRefusal(key: string, value: OfferValue): Error {
-    // Once the device list is enforced, the publisher offers it again under another key.
+    // Treat it as an ended offer, because once the device list is enforced, the publisher offers it again under another key.
     const hasMoved = this.signatures.presentKey(key, value.name) !== key
     if (hasMoved)
       return new OfferEndedError(`${value.name} was offered before lyre devices enforce`)
@@ -159,7 +159,7 @@ export class FilesHub {
     if (!this.#isAccepted(key, value)) throw this.#errorOfRefusal(key, value)
   }
 
-  /** Checks the rights for all offers again, also for those of this node. */
+  /** Rechecks the rights for all offers, including this node's own. */
   reconsider(): void {
     if (!this.signatures.rights.hasDevices) return
     if (this.signatures.isEnforced) this.signatures.forgetUnsigned()
@@ -182,7 +182,7 @@ export class FilesHub {
     return [...this.#refused.keys()]
   }
 
-  /** A new private group of this node and a peer. @throws UsageError if the peer is not here. */
+  /** Returns the name of a new private group for this node and a peer. @throws UsageError if the peer is not connected. */
   groupWith(peer: Pick<Peer, 'uuid'>): string {
     const to = this.lyre.peers().find(({ uuid }) => uuid === peer?.uuid)?.uuid
     if (to === undefined) {
@@ -199,14 +199,14 @@ export class FilesHub {
   }
 
   /**
-   * Offers files to the group, also while some pieces are missing. They replace what this node offered with the same key.
+   * Offers a version to its group, even if pieces are missing. It replaces this node's previous offer with the same key.
    * @throws UsageError above 256 live values.
    */
   add(holding: Holding): void {
     const { key } = holding
     this.catalog.learn(key, this.#signedOf(holding))
     this.#set(holding)
-    // Insert it at the end, because trim() takes the order of the map as the age of the holdings.
+    // Move it to the end of the map, because trim() removes the first holdings as the oldest.
     this.#holdings.delete(key)
     this.#holdings.set(key, holding)
   }
@@ -226,7 +226,7 @@ export class FilesHub {
     try {
       this.#set(holding)
     } catch (error) {
-      // This value has grown by a digit and exceeds the total size limit of live values. Peers keep the last piece count.
+      // Ignore it if a longer piece count pushes the live values over their total size limit. Peers keep the last count.
       if (!(error instanceof UsageError)) throw error
     }
   }
@@ -241,18 +241,18 @@ export class FilesHub {
     return this.#holdings.get(holding.key) === holding
   }
 
-  /** What this node offers with a key. */
+  /** This node's own offer under a key. */
   own(key: string): OfferValue | undefined {
     const holding = this.#holdings.get(key)
     return holding && this.#offerOf(holding)
   }
 
-  /** Whether this node publishes with a key, also if it cannot offer that now. */
+  /** Whether this node is the publisher under a key, even if its offer is currently refused. */
   isSource(key: string): boolean {
     return this.#holdings.get(key)?.value.source === true
   }
 
-  /** The pieces that this node has of a version. */
+  /** This node's holding of a version, if it has one. */
   holding(key: string, id: OfferId): Holding | undefined {
     const holding = this.#holdings.get(key)
     return holding?.value.id === id ? holding : undefined
@@ -263,7 +263,7 @@ export class FilesHub {
     return [...this.#holdings.keys()]
   }
 
-  /** What each peer offers with a key, with all that is known about it. */
+  /** Each peer's offer under a key, completed with the metadata in the catalog. */
   versions(key: string): OfferValue[] {
     const announced = [...(this.#holders.get(key)?.values() ?? [])].map(({ value }) => value)
     return this.catalog.versionsIn(key, announced)
@@ -288,7 +288,7 @@ export class FilesHub {
     return newestOf([this.newest(key) ?? [], this.own(key) ?? []].flat())
   }
 
-  /** The peers that have a version, or a part of it. Peers with an earlier Lyre announce the id of its plain version. */
+  /** The peers that have all or part of a version. Includes those with an earlier Lyre, which announce its plain id instead. */
   holders(key: string, id: OfferId): HolderRecord[] {
     const all = [...(this.#holders.get(key)?.values() ?? [])]
     const own = this.own(key)
@@ -296,14 +296,14 @@ export class FilesHub {
     return all.filter(({ value }) => value.id === id || value.id === version?.plain?.id)
   }
 
-  /** How much of a version each of these peers has. */
+  /** The download progress of each peer that has all or part of a version. */
   progressOf(key: string, id: OfferId): Holder[] {
     return this.holders(key, id).map(({ peer, value: { held, pieces, full } }) => {
       return { peer, progress: pieces === 0 ? 1 : held / pieces, isDiskFull: full, lacks: [] }
     })
   }
 
-  /** Whether the publisher of a version is here, and offers it still. */
+  /** Whether the publisher of a version is connected and still offers it. */
   hasPublisher(key: string, id: OfferId): boolean {
     return this.holders(key, id).some(({ value }) => value.source)
   }
@@ -387,14 +387,14 @@ export class FilesHub {
     }
   }
 
-  /** Tells the publisher of a version why this node has not got it. */
+  /** Tells the publisher of a version why this node failed to fetch it. */
   report(key: string, id: OfferId, problem: FilesProblem): void {
     for (const { peer, value } of this.holders(key, id)) {
       if (value.source) this.#outbox.send(peer.uuid, { type: 'problem', id, problem })
     }
   }
 
-  /** A holder has one request for all our transfers that want a piece, so only the last of them may cancel it. */
+  /** Whether any transfer still awaits a piece from a holder. Transfers share one request, so only the last may cancel it. */
   #isAwaited(uuid: Uuid, id: OfferId, piece: number): boolean {
     return [...this.#transfers.keys()].some(
       (transfer) => transfer.awaits(uuid, piece) && this.#idAt(transfer, uuid) === id,
@@ -449,7 +449,7 @@ export class FilesHub {
     return this.#isAccepted(holding.key, value) ? value : undefined
   }
 
-  /** Announces the metadata that peers have added to this node's version, so that it survives their exit. Then notifies watchers. */
+  /** Re-announces this node's version if peers have added metadata, so that the metadata outlives them. Then notifies watchers. */
   #handleOfferChange(key: string): void {
     const holding = this.#holdings.get(key)
     if (holding !== undefined && this.#factsOf(holding) !== this.#announcedFacts.get(holding))
@@ -495,7 +495,7 @@ export class FilesHub {
     transfer.handleHolder(uuid, hasIt ? value.held : undefined)
   }
 
-  /** The id under which a peer has the version of a transfer. A holder of the plain version has the first pieces, but another manifest. */
+  /** The id to use with a peer in a transfer. A holder of the plain version can serve the first pieces, but not the manifest. */
   #idAt(transfer: Transfer, uuid: Uuid): OfferId {
     const wanted = this.#transfers.get(transfer)
     if (wanted === undefined || transfer.isManifest) return transfer.id
@@ -566,7 +566,7 @@ export class FilesHub {
   }
 }
 
-/** @param value undefined removes the record of the peer. */
+/** Sets a peer's record under a key. @param value the peer's offer, or undefined to remove the record. */
 function putRecord(
   records: Map<string, Map<Uuid, HolderRecord>>,
   key: string,

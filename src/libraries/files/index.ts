@@ -1,4 +1,4 @@
-// Exports of 'lyre/files': files for a group, on the disk of a node.
+// The entry `lyre/files`: shares files with a group, and deploys them to machines.
 
 import { FILES_CHANNEL } from '../../../protocol/files/files.ts'
 import type { Proof } from '../../../protocol/files/signatures.ts'
@@ -72,7 +72,7 @@ export type { Updates } from './updates/updates.ts'
 
 /**
  * Offers files and folders to a group, also to peers that join it later. This node joins the group.
- * @param group its name, or a peer. No other node learns of an offer to a peer, which gets it from privateOffers().
+ * @param group the group's name, or a peer. An offer to a peer is hidden from other nodes, and the peer gets it from privateOffers().
  * @returns after all files were read once.
  * @throws UsageError if a path is missing, nothing can be offered, or the node is started and its device lacks the right `share`; the
  * signal's reason.
@@ -113,7 +113,7 @@ export function privateOffers(lyre: Lyre, handler: (offer: Offer) => unknown): C
   return watchOffers(storeOf(lyre), lyre, PRIVATE, handler)
 }
 
-/** The latest version of each offer in the groups that this node is in, also of its own. It joins no group. The offers of peers arrive a
+/** The latest version of each offer in this node's groups, including its own offers. It joins no group. The offers of peers arrive a
  * moment after the first call. Use findOffers() to wait for them. */
 export function listOffers(lyre: Lyre): Offer[] {
   checkNode(lyre, 'listOffers()')
@@ -136,8 +136,8 @@ function offerList(lyre: Lyre): List<Offer> {
 }
 
 /**
- * Keeps a folder at the latest version of the offers in a group, all or nothing: a version becomes visible at once and only when it is
- * complete, and the previous one is kept. This node joins the group. A trial that a crash has interrupted is repeated at once.
+ * Keeps a folder at the latest version of the offers in a group. A version becomes visible atomically once it is complete, and the previous
+ * one is kept. This node joins the group. A trial that a crash has interrupted is repeated at once.
  * @throws UsageError if an option is wrong, or if there is a `trial` and the network is not sealed.
  */
 export function updates(lyre: Lyre, group: string, options: UpdateOptions): Updates {
@@ -149,11 +149,11 @@ export function updates(lyre: Lyre, group: string, options: UpdateOptions): Upda
 }
 
 /**
- * Makes a folder of this machine the active version in the folder of updates(), without a network and without a trial. Data and local files
- * stay, and the version before is kept. Peers do not get the version, and any deploy that the machine has not had replaces it.
+ * Installs a local folder as the active version in the target folder of updates(), without a network or a trial. Data, local files and the
+ * previous version are kept. Peers do not get the version, and any deploy that the machine has not had yet replaces it.
  * @returns when the version would survive a power cut. After a cut, the next call or updates() finishes the switch.
- * @throws UsageError if an option is wrong, the folder cannot be read completely or has addons for other machines, the disk is full, or
- * updates() has the folder.
+ * @throws UsageError if an option is wrong, the folder cannot be read completely or has addons for other machines, the disk is full, or a
+ * running updates() has locked the target folder.
  */
 export async function installVersion(
   folder: string,
@@ -166,11 +166,11 @@ export async function installVersion(
 }
 
 /**
- * Brings a folder, as it is now, to the machines of a group that run updates(): to one first, and then in batches. A failure stops
- * the rollout. This node joins the group.
+ * Deploys the current content of a folder to the machines of a group that run updates(): to one machine first, and then in batches. A
+ * failure stops the rollout. This node joins the group.
  * @returns when all machines have the version.
- * @throws RolloutError if one has not; UsageError if an option is wrong, the folder has entries that cannot be sent, this device lacks
- * the right `update`, or another deploy is under way; TimeoutError if the group stays empty, or the node stops; the signal's reason.
+ * @throws RolloutError if a machine lacks it; UsageError if an option is wrong, the folder has entries that cannot be sent, this device
+ * lacks the right `update`, or another deploy is under way; TimeoutError if the group stays empty, or the node stops; the signal's reason.
  */
 export async function deploy(
   lyre: Lyre,
@@ -190,7 +190,7 @@ export async function deploy(
 }
 
 /**
- * Like deploy(), for the version that the machines ran before the latest one. They have its files.
+ * Like deploy(), but rolls back to the version that the machines ran before the latest one, using the files that they have kept.
  * @throws as deploy() does; UsageError if no machine has that version.
  */
 export async function deployBack(
@@ -208,7 +208,7 @@ export async function deployBack(
 }
 
 /**
- * The entries that deploy() sends of a folder with the option `packages`, sorted by name. So each folder comes before its entries.
+ * Lists the entries that deploy() would send with the option `packages`. They are sorted by name, so a folder precedes its entries.
  * @throws UsageError if the folder has entries that cannot be sent, or a package is not installed; the signal's reason.
  */
 export async function listVersion(

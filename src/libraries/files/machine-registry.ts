@@ -10,7 +10,7 @@ import {
 } from '../../../protocol/files/machine-status.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 
-/** One folder of a peer. */
+/** The state that a peer announces for one folder that it keeps updated. */
 export interface MachineRecord {
   readonly peer: Peer
   /** The key of its live value. It is the same after a restart. */
@@ -46,7 +46,7 @@ export class Machines {
     return this.list().flatMap(({ offerKey, value }) => (offerKey === key ? value : []))
   }
 
-  /** The versions that machines run. They may be unable to offer them. */
+  /** The versions that the machines following an offer currently run. A machine may run a version that it cannot offer. */
   currentOf(key: string): KeptVersion[] {
     return this.following(key).flatMap(({ current }) => current ?? [])
   }

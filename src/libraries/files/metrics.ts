@@ -3,13 +3,13 @@
 import type { Lyre, MetricSample } from '../kit.ts'
 import type { Holding } from './served-version.ts'
 
-/** The counts of one node. */
+/** The file transfer metrics of one node. */
 export class FileMetrics {
   /** The bytes of pieces and manifests that were received and sent. */
   readonly bytes = { in: 0, out: 0 }
   damagedCount = 0
 
-  /** @param holdings returns all that the node serves. */
+  /** @param holdings returns all versions that the node serves. */
   constructor(lyre: Lyre, holdings: () => Iterable<Holding>) {
     lyre.addMetrics(() => {
       const roles = { publisher: 0, holder: 0 }
@@ -23,7 +23,7 @@ export class FileMetrics {
   }
 }
 
-/** A sample for each count, with its key as the value of a label. @param more further labels of all samples. */
+/** Converts counts to metric samples, with each key as the value of `label`. @param more labels to add to all samples. */
 export function samplesOf(
   label: string,
   counts: Readonly<Record<string, number>>,

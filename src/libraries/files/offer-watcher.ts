@@ -15,7 +15,7 @@ const KNOWN_MAX = 16_384
 
 const wantFleet = perNode((lyre) => lyre.want(FLEET_SUBSCRIPTION))
 
-/** As listOffers(), with the files on `disk`. */
+/** Implements listOffers() on the given `disk`. */
 export function knownOffers(disk: FileStore, lyre: Lyre): Offer[] {
   const hub = filesOf(lyre)
   wantFleet(lyre)
@@ -28,7 +28,7 @@ export function knownOffers(disk: FileStore, lyre: Lyre): Offer[] {
 /** Pass this instead of a group name to get the offers that peers make to this node alone. */
 export const PRIVATE = Symbol('private')
 
-/** As offers(), with the files on `disk`. @param pick chooses the version of an offer. */
+/** Implements offers() on the given `disk`. @param pick chooses which version of an offer the handler gets. */
 export function watchOffers(
   disk: FileStore,
   lyre: Lyre,
@@ -48,14 +48,14 @@ export function watchOffers(
   /** The keys of the offers that are refused, and why. */
   const refusals = new Map<string, string>()
   let stopCount = 0
-  /** Each deploy of the same files counts as a new version. With an enforced device list, so does each signer. */
+  /** Identifies a version. Each deploy of the same files counts as a new one, and with an enforced device list, so does each signer. */
   const nameOf = ({ id, release, signed }: OfferValue): string =>
     id + (release?.mark ?? '') + (hub.signatures.isEnforced ? signed?.signer : '')
   const showRefusal = (key: string): void => {
     const refused = hub.refused(key).map(({ value }) => value)
-    // The handler gets it again if its signer gets the right.
+    // Forget a refused version, so that the handler gets it again if its signer is granted the right.
     if (refused.some((one) => nameOf(one) === known.get(key))) known.delete(key)
-    // A peer that merely lacks the signature of a version is no reason to complain.
+    // Do not report a version that is also held in an accepted form: the refused peer merely lacks its signature.
     const value = refused.find((one) => {
       const present = hub.signatures.presentKey(key, one.name)
       return hub.holders(present, one.id).length === 0 && hub.own(present)?.id !== one.id
@@ -79,7 +79,7 @@ export function watchOffers(
     try {
       await handler(offer)
     } catch (error) {
-      // A newer version is another offer.
+      // A superseded version is no failure, because the handler gets the newer one as another offer.
       if (error instanceof OfferEndedError) return
       const hasStopped = stopCount > stopsBefore || lyre.state !== 'started'
       if (hasStopped && error instanceof TimeoutError) {
@@ -88,7 +88,7 @@ export function watchOffers(
         return
       }
       const text = `${offer.name}: ${error instanceof Error ? error.message : String(error)}`
-      // Without a handler of warnings, the program ends, as with any error that nobody handles.
+      // If nobody listens for warnings, rethrow, so that the program ends as with any unhandled error.
       if (!lyre.emit('warning', { type: 'warning', code: 'offer-failed', text, causes: [] })) {
         throw error
       }
@@ -102,7 +102,7 @@ export function watchOffers(
     if (newest === undefined || known.get(key) === nameOf(newest)) return
     if (own !== undefined && !hub.holding(key, own.id)?.isKept && !isNewer(newest, own)) return
     known.set(key, nameOf(newest))
-    // Until the list of devices is enforced, this warns of what it would refuse.
+    // Called only for its warning: it reports an offer that will be refused once the list of devices is enforced.
     hub.refusal(key, newest)
     void handle(key, newest)
   }

@@ -1,4 +1,4 @@
-// Offers of peers in a group.
+// The class `Offer`, through which a program lists, reads and fetches one version of the files that peers offer.
 
 import {
   checkSizes,
@@ -56,8 +56,8 @@ export interface FetchOptions {
   /** Whether entries of earlier versions are removed if this one lacks them and the user has not changed them. Default: false. */
   readonly delete?: boolean | undefined
   /**
-   * Keeps the record of what it has written in memory, so that the folder gets no hidden files. After a restart, or 256 other such
-   * fetches, the files count as the user's: a later version then needs `overwrite`. Default: false.
+   * Keeps the record of written files in memory, so that the folder gets no hidden files. After a restart, or 256 other such fetches, the
+   * record is lost and the files count as the user's, so a later version needs `overwrite`. Default: false.
    */
   readonly memory?: boolean | undefined
 }
@@ -72,7 +72,7 @@ const FETCH_OPTIONS: OptionNames<FetchOptions> = {
   memory: true,
 }
 
-/** Accepts anything that compares as a number from 0, such as Infinity or a numeric string. @throws UsageError */
+/** Accepts anything that compares as >= 0, such as Infinity or a numeric string. @throws UsageError */
 export function checkBytesMax(bytesMax = BYTES_MAX): void {
   if (bytesMax >= 0) return
   throw new UsageError(`bytesMax has to be a number from 0, not ${shown(bytesMax, 'number')}`)
@@ -89,7 +89,7 @@ export interface ReadFileOptions {
 export interface VersionOptions extends FetchOptions {
   /** A folder with an earlier version, which is not changed. Its content is reused, and so are the file modes that the user has set. */
   readonly like?: string | undefined
-  /** The series after which Lyre's own files in both folders are named. Default: that of the offer. */
+  /** The series id that is used in the names of Lyre's own files, in `to` and in `like`. Default: the offer's series. */
   readonly series?: string | undefined
 }
 
@@ -170,7 +170,7 @@ export class Offer {
     internals.set(this, own)
   }
 
-  /** The peers that have all of it now, or a part. */
+  /** The peers that currently have all or part of this version. */
   get peers(): Peer[] {
     const holders = this.#hub.holders(this.#key, this.id)
     return holders.flatMap(({ peer, value: { held, pieces } }) =>
@@ -179,8 +179,8 @@ export class Offer {
   }
 
   /**
-   * The peers that are here and have begun to fetch any version, and how far each is with this one. Their failures and trials are known
-   * from the first listOffers() on. `lacks` is empty, because only the publisher knows it.
+   * The connected peers that have started to fetch any version, with their progress on this one. Their failures and trials are known only
+   * after the first listOffers() call. `lacks` is empty, because only the publisher knows it.
    */
   get fleet(): FleetMember[] {
     const { id, name, group } = this
@@ -203,9 +203,9 @@ export class Offer {
   }
 
   /**
-   * The content of one file, in verified pieces of up to 1 MiB, as fast as the loop takes them. Nothing is written to the disk, and
-   * the publisher does not count this node in its fleet. It goes on when a newer version appears, as long as the file stays or only grows.
-   * @param name as list() has it.
+   * Yields one file in verified pieces of up to 1 MiB, as fast as the caller consumes them. Nothing is written to the disk, and the
+   * publisher does not count this node in its fleet. A newer version does not end the read if the file is unchanged or has only grown.
+   * @param name a file name from list().
    * @throws UsageError if there is no such file; OfferEndedError if it has changed, or no peer has it any more; the
    * signal's reason; TimeoutError if the node stops.
    */
@@ -223,7 +223,7 @@ export class Offer {
       const batch = this.#untilAborted(scope.signal, (signal) =>
         reader.readBatch(name, piece, signal),
       )
-      // It may fail while the loop is busy with the former batch, or after the loop has ended.
+      // Avoid an unhandled rejection, because the batch may fail while the previous one is being consumed, or after the loop has ended.
       batch.catch(() => {})
       return batch
     }
@@ -311,7 +311,7 @@ export class Offer {
     this.close()
   }
 
-  /** @param isInPlace whether it writes over the version that the node has. */
+  /** @param isInPlace whether the fetch overwrites the node's current version, instead of filling a new folder. */
   async #fetch(
     options: VersionOptions & { readonly signal: AbortSignal },
     isInPlace: boolean,
@@ -331,7 +331,7 @@ export class Offer {
       folder,
       like: options.like,
       series: options.series ?? seriesOf(this.#key),
-      // Prefer the plain id: both versions number their pieces alike, and earlier versions of Lyre know only that id.
+      // Prefer the plain id, because an earlier Lyre knows only that id, and the plain and full versions number their pieces alike.
       id: this.#version.plain?.id ?? this.id,
       at: this.#version.at,
       ...(isInPlace && rights.hasDevices && { name: this.name, proof: this.#version.signed }),
@@ -342,7 +342,7 @@ export class Offer {
       delete: options.delete === true,
       ...(isOn(options.memory) && {
         memory: this.#hub.records,
-        // A publisher with a temporary identity, such as a chat, has another series after each start.
+        // Name temporary files by publisher and title, because a publisher without a stable id (a chat) changes series at each start.
         tempSeries: seriesFor(this.#disk.hash, `${this.from}\0${this.name}`),
       }),
       signal,
@@ -417,7 +417,7 @@ export class Offer {
     return this.#manifest
   }
 
-  /** Gives `act` a signal that the caller or the stop of the node aborts. */
+  /** Runs `act` with a signal that aborts when `signal` does, or when the node stops. */
   async #untilAborted<Result>(
     signal: AbortSignal | undefined,
     act: (ending: AbortSignal) => Promise<Result>,

@@ -1,4 +1,4 @@
-// Sends the messages about files in their order, and bundles those about small pieces.
+// Sends file transfer messages in order, and bundles the messages for small pieces.
 // Spec: files.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'

@@ -13,7 +13,7 @@ export interface Holding {
   readonly held: PieceSet
   /** The offer as the node announces it now. */
   readonly value: OfferValue
-  /** Set if the version was already on the disk, so that no handler has been called for it. */
+  /** Set if the version was already on the disk, and was not fetched now, so that no offers() handler has seen it yet. */
   readonly isKept?: boolean
   /** Reads a piece that is held. @returns undefined if its content has changed. */
   read(piece: number): Promise<Uint8Array | undefined>
@@ -24,10 +24,10 @@ export interface Holding {
 /** A peer that has fetched the files, or is doing so. */
 export interface Holder {
   readonly peer: Peer
-  /** How much it has, from 0 to 1. */
+  /** The fraction of the files that the peer has, from 0 to 1. */
   readonly progress: number
   /** Whether its disk is full. It continues when space is freed. */
   readonly isDiskFull: boolean
-  /** What it cannot get, because it runs an earlier version of Lyre. Such a peer gets no dates and permissions either. */
+  /** The entries that the peer cannot receive because it runs an earlier Lyre. Such a peer gets no dates and permissions either. */
   readonly lacks: readonly LeftOutEntry[]
 }

@@ -19,15 +19,15 @@ import { SourceEvents } from './source-watcher.ts'
 
 /** How long file watcher events are collected before they are handled. */
 const STEP_MS = 250
-/** How often files are read for the first version if one changes meanwhile, and how long to wait in between. */
+/** How many times to read the files for the first version if they keep changing, and the pause between attempts. */
 const ATTEMPTS_MAX = 3
 const ATTEMPT_MS = 1_000
 /** The shortest interval of periodic full scans. They are needed because file watchers miss changes, as on network drives. */
 const SCAN_MS = 2_000
-/** The largest fraction of the time that periodic scans may take. The second limit applies if a folder cannot be watched. */
+/** The largest fraction of time spent on periodic scans. `UNWATCHED_SHARE` applies instead if a folder cannot be watched. */
 const SCAN_SHARE = 0.002
 const UNWATCHED_SHARE = 0.05
-/** The same limit for the scans that new folders trigger, while a program creates many. */
+/** The largest fraction of time spent on the scans that new folders trigger, as when a program creates many. */
 const SOON_SHARE = 0.5
 /** The version of an entry that does not exist. */
 const GONE = 'gone'
@@ -35,7 +35,7 @@ const GONE = 'gone'
 /** The callbacks for the versions after the first. */
 export interface VersionHandlers {
   onVersion(snapshot: Snapshot): void
-  /** The former version stays on offer. */
+  /** Called when a new version cannot be made, or watching fails. The previous version stays on offer. */
   onProblem(error: unknown, warning?: WarningOptions): void
 }
 
@@ -52,13 +52,13 @@ export class ShareVersions {
   readonly #changes = new ChangeDebouncer()
   /** The result of the last scan. */
   #seen: Listing = new Map()
-  /** What the last version was made from. Undefined: it has to be made again. */
+  /** The listing from which the last version was made. Undefined if the version has to be rebuilt. */
   #offered: Listing | undefined
   /** The earliest time for a scan that an event triggers. */
   #soonAt = 0
   /** When the next full scan is due. */
   #scanAt = 0
-  /** Aborted while nothing is watched. */
+  /** Its signal is aborted whenever the files are not being watched. */
   #running = new AbortController()
   #isBusy = false
   #isTouched = false
@@ -105,7 +105,7 @@ export class ShareVersions {
     }
   }
 
-  /** Makes later versions whenever the node is started. */
+  /** Watches the files and makes new versions, for as long as the node is running. */
   follow(): void {
     const scope = this.#scope
     scope.on(scope.lyre, 'start', () => this.#start())
@@ -180,7 +180,7 @@ export class ShareVersions {
   async #renew(signal: AbortSignal): Promise<void> {
     const begunAt = this.#clock.now()
     let failure: unknown
-    // A failed scan counts as a change like any other, because programs remove a file for a moment when they save it.
+    // A failed scan counts as an empty listing and is debounced like any change, because programs briefly remove a file to save it.
     const isQuick = begunAt < this.#scanAt && this.#events.isComplete && !this.#hasMissedChange
     const listing = await this.#scan(signal, isQuick).catch((error: unknown): Listing => {
       signal.throwIfAborted()
@@ -241,7 +241,7 @@ export class ShareVersions {
     }
   }
 
-  /** The cached entry of an unchanged file. Watchers miss changes in a replaced folder, and writes through another hard link. */
+  /** The cached entry of an unchanged file. None for a hard-linked file or in a replaced folder, where watchers miss changes. */
   #known(name: string, folder: SourceEntry): SourceEntry | undefined {
     const [entry, former] = [this.#seen.get(name), this.#seen.get(folder.name)]
     if (former?.version !== folder.version || former.path !== folder.path) return undefined
@@ -261,7 +261,7 @@ export class ShareVersions {
     return stable
   }
 
-  /** Entries that are not offered change the date of their folder, too. That alone is no new version. */
+  /** Whether a listing matches the current offer. Ignores a folder date that entries outside the offer may have changed. */
   #isOffered(listing: Listing): boolean {
     const offered = this.#offered
     if (offered === undefined || differences(offered, listing).length > 0) return false
@@ -281,7 +281,7 @@ export class ShareVersions {
   }
 }
 
-/** The names of the entries that differ in more than the date of a folder. */
+/** The names of the entries that differ between two listings, ignoring the dates of folders. */
 function differences(former: Listing, later: Listing): string[] {
   const names: string[] = []
   for (const name of former.keys()) if (!later.has(name)) names.push(name)

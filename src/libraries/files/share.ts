@@ -1,4 +1,4 @@
-// Files that the user offers to a group. When they change, the new version is offered.
+// The class `Share`, which offers the user's files to a group, and offers a new version whenever they change.
 
 import { supersede } from '../../../protocol/files/ancestry.ts'
 import {
@@ -41,8 +41,8 @@ export interface PublishOptions {
   /** Entries that are not offered, as in a .gitignore in each shared folder: `['*.log', '/cache/']`. */
   readonly exclude?: readonly string[] | undefined
   /**
-   * Accepts a folder that has no files yet. The offer then begins with its first file. Default: false, because a disk that is not
-   * mounted looks the same.
+   * Accepts a folder that has no files yet. The offer then begins when the first file appears. Default: false, because an unmounted disk
+   * also looks like an empty folder.
    */
   readonly mayBeEmpty?: boolean | undefined
   /**
@@ -125,7 +125,7 @@ export class Share {
   }
 
   /**
-   * The SHA-256 of the manifest. It changes when an entry does, also its date or mode. Undefined before the first file, and after close().
+   * The SHA-256 of the manifest. It changes with any entry's content, date or mode. Undefined before the first file, and after close().
    */
   get id(): OfferId | undefined {
     return this.#value?.id
@@ -151,7 +151,7 @@ export class Share {
     return this.omissions.map(({ name }) => name)
   }
 
-  /** The same entries, with the reasons. */
+  /** The entries of `leftOut`, each with the reason why it cannot be offered. */
   get omissions(): readonly LeftOutEntry[] {
     return this.#snapshot?.leftOut ?? []
   }
@@ -166,12 +166,12 @@ export class Share {
     })
   }
 
-  /** Each machine that has fetched a version or has begun to, also if it has left: which version it has, and why it failed. */
+  /** The version and any failure of each machine that has started to fetch a version, including machines that have left. */
   get fleet(): FleetMember[] {
     return this.#fleet.list()
   }
 
-  /** A peer with this node's name that has since published other files under the same offer name. Members see only those. */
+  /** A peer with this node's name that has since published other files under the same offer name, so the group sees only its files. */
   get rival(): Peer | undefined {
     const newer = this.#newer
     if (newer === undefined || this.#holding === undefined) return undefined
@@ -199,7 +199,7 @@ export class Share {
       })
       this.#name = this.#options.name ?? this.#versions.title
       const refusal = this.#checkRight()
-      // A node that has not started may have an outdated device list, which its first peer will update.
+      // Throw only if the node is started. Before that, its device list may be outdated until its first peer updates it.
       if (refusal !== undefined && this.#hub.lyre.state === 'started') throw new UsageError(refusal)
       for (const warning of this.#tree.patternWarnings())
         emitOfferWarning(this.#scope, `${this.#name}: ${warning}`)
@@ -235,7 +235,7 @@ export class Share {
     this.#supersedePeers()
   }
 
-  /** The offer as this node announces it. Also undefined if the node has published again under the same name. */
+  /** The offer as this node announces it. Undefined if there is none, or the node has published again under the same name. */
   get #value(): OfferValue | undefined {
     return this.#holding && this.#hub.has(this.#holding) ? this.#holding.value : undefined
   }
@@ -267,7 +267,7 @@ export class Share {
     const former = this.#snapshot
     const name = this.#name
     const { name: from, clock } = this.#hub.lyre
-    // A file can change in ways that a manifest does not show. Its pieces are read from the new snapshot then.
+    // Use the new snapshot even if the id is the same, because a file can change in ways that a manifest does not show.
     this.#snapshot = snapshot
     if (version.id === this.#value?.id) return
     const now = { at: clock.wall(), source: true, held: version.pieces, full: false }
@@ -328,7 +328,7 @@ export class Share {
     }
   }
 
-  /** Lets this version replace those of the peers, unless a later one has replaced it. */
+  /** Makes this version supersede the peers' versions, unless a later version has already superseded it. */
   #supersedePeers(): void {
     const [own, versionOrder] = [this.#holding, this.#versionOrder]
     if (own === undefined || versionOrder === undefined || !this.#hub.has(own)) return

@@ -29,7 +29,7 @@ import { type Actor, type Lyre, Rights, type Scope, UsageError } from '../kit.ts
 import { warnOfOffer } from './warnings.ts'
 
 const KNOWN_MAX = 1_024
-/** How long the problem `would-refuse` lasts: as long as others with that code, so that `lyre devices enforce` can list it. */
+/** How long the problem `would-refuse` stays listed, like others with that code, so that `lyre devices enforce` can show it. */
 const DAY_MS = 86_400_000
 
 /** The rights of publishers. */
@@ -92,7 +92,7 @@ export class OfferSignatures {
     return signature && { ...signature, ...proof }
   }
 
-  /** The trustworthy fields of a peer's offer. The result has `signed` only if the signature is valid. */
+  /** Returns a peer's offer with only its trustworthy fields. The result has `signed` only if the signature is valid. */
   verify(peer: Peer, key: string, { signed, ...value }: OfferValue): OfferValue {
     if (signed === undefined || !this.rights.hasDevices) return value
     const { content, terms } = this.#digestsOf(key, value, signed)
@@ -108,7 +108,7 @@ export class OfferSignatures {
     }
   }
 
-  /** Whether an offer is accepted. Its signature has to be verified before. It never warns. */
+  /** Whether an offer is accepted. Call verify() on the offer first. It never warns. */
   allows(key: string, { name, signed }: OfferIdentity, right: OfferRight): boolean {
     if (signed === undefined) return !this.isEnforced
     return this.presentKey(key, name) === key && this.rights.allows(signerOf(signed), right, name)
@@ -159,7 +159,7 @@ export class OfferSignatures {
     return this.#isGenuine(name, proof)
   }
 
-  /** Of the proofs that this machine has saved, the one that a new version has to exceed. */
+  /** The floor among a machine's saved proofs: the proof whose `at` a new version has to exceed. */
   floorOf(name: string, right: OfferRight, proofs: readonly Proof[] = []): Proof | undefined {
     return floorOf(proofs, (proof) => this.rights.allows(signerOf(proof), right, name))
   }

@@ -34,8 +34,8 @@ const TRANSIENT_CODES: readonly unknown[] = [
   'ETIMEDOUT',
 ]
 /**
- * Opening a small file takes longer than sending it, and each receiver would cause that again. So an offer with many files keeps the
- * small ones in memory.
+ * Limits for caching small files in memory, which an offer with many files does. Opening a small file takes longer than sending it, and
+ * would be repeated for each receiver.
  */
 const KEPT = { filesMin: 256, fileBytesMax: 16_384, bytesMax: 33_554_432 }
 const MAYBE_UNMOUNTED = 'it is empty, as if its disk were not mounted'
@@ -45,7 +45,7 @@ const EMPTY: Read = { hashes: new Uint8Array(), content: undefined }
 interface Read {
   /** The hashes of all its pieces. */
   readonly hashes: Uint8Array
-  /** Set if it is kept in memory. */
+  /** The file's content, if it is cached in memory. */
   readonly content: Uint8Array | undefined
 }
 
@@ -63,9 +63,9 @@ export interface ReadOptions {
 
 /** The result of reading and hashing the files of a listing. */
 export interface Reading {
-  /** Files that could not be read are left out. */
+  /** All entries. A file that could not be read is marked as left out. */
   readonly entries: readonly SourceEntry[]
-  /** The files that changed meanwhile. */
+  /** The files that changed while they were read. */
   readonly changed: readonly SourceEntry[]
   /** Whether a read had a transient error, so that a retry may succeed even if no file changes. */
   readonly isProvisional: boolean
@@ -132,7 +132,7 @@ export class Sources {
       unread.filter(({ bytes }) => bytes <= PIECE_BYTES),
       read,
     )
-    // A hard disk is slow if it reads several large files at once.
+    // Read large files one at a time, because a hard disk is slow if it reads several at once.
     for (const file of unread) if (file.bytes > PIECE_BYTES) await read(file)
     this.#reads = reads
     return { entries: [...entries.values()], changed, isProvisional }
@@ -190,7 +190,7 @@ export class Sources {
     }
   }
 
-  /** @returns the error of the disk if there is one, or undefined if the file has changed. */
+  /** Reads and hashes one file. @returns `{ error }` if the disk fails, or undefined if the file changed during the read. */
   async #readFile(
     { path, bytes, version }: SourceEntry,
     isKept: boolean,
@@ -241,7 +241,7 @@ function readerOf(
   }
 }
 
-/** Refuses an empty share, because receivers would delete everything. The folder may only be being refilled, or its disk unmounted. */
+/** Refuses an empty share, because receivers would delete everything, although the folder may just be refilling or unmounted. */
 function checkContent({ files, folders, links, leftOut }: Manifest): void {
   if (files.length + links.length > 0) return
   if (leftOut.length > 0) throw new UsageError(`there are no files to share: ${listOf(leftOut)}`)

@@ -1,4 +1,4 @@
-// Finds the entries of the files and folders that the user shares.
+// Scans the paths that the user shares, and lists their files, folders and links.
 
 import ignore, { type Ignore } from 'ignore'
 import { fits, isSafeName, parentOf } from '../../../protocol/files/file-names.ts'
@@ -10,7 +10,7 @@ import type { FileStore, StoreEntry } from './file-store.ts'
 /** In names from the disk, each byte that is not valid UTF-8 appears as a lone surrogate. */
 const NOT_UTF8 = /\p{Surrogate}/u
 
-/** An entry, with its name in the offer. */
+/** An entry's name in the offer, and its path on the disk. */
 export interface Place {
   readonly name: string
   readonly path: string
@@ -22,9 +22,9 @@ export interface SourceEntry
     Pick<StoreEntry, 'kind' | 'bytes' | 'mode' | 'modifiedAt' | 'version'> {
   /** Whether a file has other hard links. */
   readonly isLinked?: boolean
-  /** Of a link. */
+  /** The target, if the entry is a symlink. */
   readonly target?: string
-  /** Why it is left out. Its kind is `other` then. */
+  /** Why the entry cannot be offered. If set, `kind` is `other`. */
   readonly reason?: string
 }
 
@@ -34,7 +34,7 @@ export type Listing = ReadonlyMap<string, SourceEntry>
 /** The callbacks of scan(), which scans all shared paths. */
 export interface ScanHooks {
   readonly signal?: AbortSignal | undefined
-  /** The entry from an earlier scan, if it is certain that it has not changed. */
+  /** Returns the entry from an earlier scan if it is certainly unchanged, so that its stat can be skipped. */
   readonly known?: ((name: string, folder: SourceEntry) => SourceEntry | undefined) | undefined
   /** Called before a folder is listed. */
   onFolder(folder: SourceEntry): void
@@ -60,13 +60,13 @@ export class SourceTree {
   readonly #store: FileStore
   readonly #paths: readonly string[]
   readonly #patterns: readonly string[]
-  /** The patterns relative to each shared path, by its name. They are computed once, so that a new entry cannot undo an exclusion. */
+  /** The patterns made relative to each shared path, by its name. Computed once, so that a new entry cannot undo an exclusion. */
   readonly #relative = new Map<string, (string | undefined)[]>()
   readonly #settled = new Set<string>()
   /** The paths that scans have excluded, in the form that the rules match. Collected until patternWarnings() is called. */
   #excluded: Set<string> | undefined = new Set()
   #rules: Ignore | undefined
-  /** Used instead of `#rules` for each shared path that a pattern begins with. */
+  /** The rules for each shared path that is the prefix of a pattern. They replace `#rules` for that path. */
   #rulesByTop = new Map<string, Ignore>()
 
   /** @throws UsageError if `exclude` is not an array of strings. */
@@ -99,7 +99,7 @@ export class SourceTree {
           const kind = entry.kind === 'other' ? 'unreadable file' : entry.kind
           throw new UsageError(`an offer has at most ${FILES_MAX} ${kind}s`)
         }
-        // Two folders with the same name are merged, and each scan has to pick the same one.
+        // When two folders with the same name are merged, keep the lower path, so that every scan picks the same one.
         if (other === undefined || entry.path < other.path) listing.set(entry.name, entry)
       })
       places = inner
@@ -112,7 +112,7 @@ export class SourceTree {
     return this.scan({ signal, onFolder() {}, async onTop() {}, onExcluded() {} })
   }
 
-  /** Patterns are relative to each shared folder, like a .gitignore in it. They also filter several shared paths, as in `share *`. */
+  /** Whether `exclude` matches. Patterns apply inside each shared folder, like a .gitignore, and to the paths themselves in `share *`. */
   isExcluded(name: string, isFolder: boolean): boolean {
     if (this.#rules === undefined) return false
     if (parentOf(name) === '' && this.#paths.length === 1) return false
@@ -126,7 +126,7 @@ export class SourceTree {
 
   /**
    * Warnings about patterns that may not do what their user meant. Call it once, after the first scan.
-   * @param mayMiss whether a pattern is also meant for other entries than these.
+   * @param mayMiss whether a pattern may match nothing here without a warning, because it is also meant for other entries.
    */
   patternWarnings(mayMiss: (pattern: string) => boolean = () => false): string[] {
     const excluded = [...(this.#excluded ?? [])]
@@ -145,7 +145,7 @@ export class SourceTree {
     })
   }
 
-  /** The package `ignore` caches each path that it has tested, so each scan gets new rules. */
+  /** Rebuilds the rules for each scan, because the package `ignore` caches every path that it has tested. */
   #renewRules(): void {
     if (this.#patterns.length === 0) return
     const create = (relative: readonly (string | undefined)[]): Ignore =>
@@ -174,7 +174,7 @@ export class SourceTree {
       const name = this.#store.nameOf(typed)
       if (!isSafeName(name)) throw new UsageError(`${typed} has no name: share the folders in it`)
       await onTop({ name, path: typed })
-      // The user may name a link, and means its target.
+      // Resolve the path, because a user who names a symlink means its target.
       const path = await this.#store.resolve(typed).catch((error: Error) => {
         throw new UsageError(`cannot share ${typed}: ${error.message}`)
       })
@@ -185,7 +185,7 @@ export class SourceTree {
     return [...tops.values()]
   }
 
-  /** Adds the places in a folder to `inner`. @returns undefined if the entry is gone or excluded. */
+  /** Stats one entry, and adds a folder's children to `inner`. @returns undefined if the entry is gone or excluded. */
   async #visit(place: Place, inner: Place[], hooks: ScanHooks): Promise<SourceEntry | undefined> {
     const { name, path } = place
     const store = this.#store

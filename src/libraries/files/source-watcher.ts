@@ -5,7 +5,7 @@ import { codeOf, isMissing } from '../kit.ts'
 import type { FileStore } from './file-store.ts'
 import type { Place, ScanHooks, SourceTree } from './source-tree.ts'
 
-/** Above this many events, one scan replaces a stat for each entry. Operating systems also drop events in a flood. */
+/** Beyond this many watch events, do a full scan instead of a stat per entry. Operating systems also drop events in a flood. */
 const TOUCHED_MAX = 1_024
 
 /** Watches the folders that the last scan has visited. */
@@ -13,9 +13,9 @@ export class SourceEvents {
   readonly #store: FileStore
   readonly #tree: SourceTree
   readonly #onTouch: () => void
-  /** Each function closes one folder's watcher. The key includes the folder's version, because a new folder can reuse a path and inode. */
+  /** Functions that close each folder's watcher. Keys include the folder's version, because a new folder can reuse a path and inode. */
   #watchers = new Map<string, () => void>()
-  /** The names in the offer of the paths that the user gave, by their absolute paths. */
+  /** Maps the absolute path of each shared file or folder to its name in the offer. */
   readonly #tops = new Map<string, string>()
   #touched = new Map<string, Place>()
   #noisy = new Set<string>()
@@ -30,7 +30,7 @@ export class SourceEvents {
     this.#onTouch = onTouch
   }
 
-  /** Why a folder of the last scan is not watched. */
+  /** The error that kept a folder of the last scan from being watched, if any. */
   get failure(): Error | undefined {
     return this.#failure
   }
@@ -40,7 +40,7 @@ export class SourceEvents {
     return this.#failure === undefined && this.#reportCount < TOUCHED_MAX
   }
 
-  /** Whether excluded entries change the date of a folder. */
+  /** Whether a folder contains excluded entries, whose changes also change the folder's date. */
   isNoisy(folder: string): boolean {
     return this.#noisy.has(folder)
   }
@@ -87,7 +87,7 @@ export class SourceEvents {
       })
     } finally {
       for (const end of former.values()) end()
-      // close() was called meanwhile.
+      // Close the new watchers if close() was called during the scan.
       if (this.#watchers !== watchers) for (const end of watchers.values()) end()
       this.#noisy = new Set([...this.#noisy].filter((name) => folders.has(name)))
     }
@@ -104,7 +104,7 @@ export class SourceEvents {
     try {
       return this.#store.disk.watch(path, callback)
     } catch (error) {
-      // The scan skips a missing or unreadable folder, and the watcher of its parent reports when that changes.
+      // A missing or unreadable folder is no failure: the scan skips it, and its parent's watcher reports when that changes.
       if (!isMissing(error) && codeOf(error) !== 'EACCES') this.#failure = error as Error
       return undefined
     }

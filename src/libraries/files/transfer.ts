@@ -14,7 +14,7 @@ export interface TransferOptions {
   readonly pieces: PieceList
   readonly held: PieceSet
   readonly hash: (bytes: Uint8Array) => Uint8Array
-  /** Stores a correct piece. If it fails, so does the transfer. */
+  /** Stores a verified piece. If it rejects, the transfer fails. */
   readonly write: (piece: number, bytes: Uint8Array) => Promise<void>
   /** Called when the transfer fails, to abort pending writes. */
   readonly cancel?: () => void
@@ -67,7 +67,7 @@ export class Transfer {
     if (options.held.isComplete) this.#finish(this.#resolve)
   }
 
-  /** @param held how many pieces the peer has. Undefined: it is no holder any more. */
+  /** Updates what a peer can serve. @param held how many pieces it has, or undefined if it is no longer a holder. */
   handleHolder(uuid: Uuid, held: number | undefined): void {
     if (held === undefined) this.#fetcher.handleExit(uuid, this.#now)
     else this.#fetcher.handleHolder(uuid, this.isManifest ? 1 : held, this.#now)
@@ -90,7 +90,7 @@ export class Transfer {
     this.#drain()
   }
 
-  /** Whether it has requested a piece from a holder. @param piece as in messages. */
+  /** Whether a request for a piece is pending at this holder. @param piece the piece number as sent in messages. */
   awaits(uuid: Uuid, piece: number): boolean {
     return !this.#isOver && this.#awaited.get(piece) === uuid
   }
@@ -139,7 +139,7 @@ export class Transfer {
         this.#peers.send(next.uuid, { type: next.type, id, piece })
       }
     }
-    // Each message postpones the timeout, and a timer that is early does no harm.
+    // Only ever move the timer earlier: each message postpones the timeout, and a timer that fires early does no harm.
     this.#timer.by(this.#fetcher.pollTimeout())
   }
 

@@ -14,10 +14,10 @@ import type { FileMetrics } from './metrics.ts'
 import type { FileOutbox } from './outbox.ts'
 import type { Holding } from './served-version.ts'
 
-/** A peer that fetches four offers at once has this many requests open. */
+/** The most open requests per peer. It is enough for a peer that fetches four offers at once. */
 const REQUESTS_MAX = 256
 
-/** How many pieces are read ahead while others are sent. A peer requests only 2 MiB at once, so most of them are small. */
+/** How many pieces are read ahead per peer. Memory use stays low, because a peer requests only 2 MiB at once. */
 const AHEAD_MAX = 16
 
 interface Request {
@@ -33,7 +33,7 @@ interface OpenRequest extends Request {
 /** The parts in flight to one peer. */
 interface Traffic {
   readonly sendWindow: SendWindow
-  /** A callback for each part in flight, run on its acknowledgement (`taken`). Until then the node may have to send it again. */
+  /** One callback per part in flight, run on its acknowledgement (`taken`). The buffer is kept until then, in case of a resend. */
   readonly ackCallbacks: (() => void)[]
   /** Wakes the sender if it waits for capacity in the send window. */
   wake: () => void
@@ -48,7 +48,7 @@ export class Uploads {
   readonly #traffic = new Map<Uuid, Traffic>()
   readonly #requests = new Map<Uuid, Map<string, OpenRequest>>()
 
-  /** @param find returns the files with this id, if the peer may have them. */
+  /** @param find returns the holding with this id, if the peer may fetch it. */
   constructor(
     lyre: Lyre,
     outbox: FileOutbox,
@@ -98,7 +98,7 @@ export class Uploads {
   }
 
   async #serve(uuid: Uuid, requests: Map<string, OpenRequest>): Promise<void> {
-    // The loop also gets the requests that arrive meanwhile.
+    // Iterating the live map also picks up the requests that arrive during the loop.
     for (const [key, request] of requests) {
       this.#readAhead(uuid, requests)
       const content = await request.content
@@ -138,7 +138,7 @@ export class Uploads {
     const value = this.#find(uuid, id)?.value
     const isBundled = size <= BUNDLED_BYTES_MAX && value?.id === id && value.plain !== undefined
     for (let offset = 0; offset < content.length; offset += PART_BYTES) {
-      // Other messages to this peer come first.
+      // Wait while the connection is congested, so that other messages to this peer go first.
       if (this.#lyre.congested({ peer: uuid })) await this.#lyre.drained({ peer: uuid })
       // Do not create state for a peer that has exited, because nothing would remove it.
       if (!isWanted()) return

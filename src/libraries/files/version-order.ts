@@ -1,4 +1,4 @@
-// Lets the version of a publisher replace what the machines have, until a later version replaces it.
+// Makes a publisher's version supersede the versions that the machines have, until a later version supersedes it in turn.
 // Spec: releases.md.
 
 import {
@@ -12,7 +12,7 @@ import { isNewer, type OfferValue } from '../../../protocol/files/files.ts'
 import { isSameContent } from '../../../protocol/files/version-catalog.ts'
 import type { FilesHub } from './hub.ts'
 
-/** The versions of peers that a publisher has to replace (signatures.md 3.2). @param isRelease whether it deploys. */
+/** The peers' versions that a publisher has to supersede (signatures.md 3.2). @param isRelease true for a deploy, false for a share. */
 export function rivalsOf(hub: FilesHub, key: string, isRelease: boolean): OfferValue[] {
   const { signatures, machines, lyre } = hub
   const versions = hub.versions(key)
@@ -28,7 +28,7 @@ export function rivalsOf(hub: FilesHub, key: string, isRelease: boolean): OfferV
 /** Orders one version of this publisher among the other versions of its series. */
 export class VersionOrder {
   readonly #hub: FilesHub
-  /** Each `at` that this publisher has given the version. The same files may have been published before, with another one. */
+  /** Every `at` that this publisher has given the version. Distinguishes it from earlier publications of the same files. */
   readonly #ats = new Set<number>()
   #wasTaken = false
   #successor: OfferValue | undefined
@@ -43,9 +43,9 @@ export class VersionOrder {
   }
 
   /**
-   * Compares the version with what peers have.
-   * @param keys of the series whose versions it replaces.
-   * @returns the version with an ancestry that covers them all, or undefined if it need not change.
+   * Updates the ancestry of the publisher's version, so that it supersedes the versions that peers have.
+   * @param keys the offer keys whose versions it has to supersede.
+   * @returns the updated version, or undefined if it need not change.
    */
   renew<Own extends OfferValue>(own: Own, keys: readonly string[]): Own | undefined {
     this.#ats.add(own.at)
@@ -55,16 +55,16 @@ export class VersionOrder {
     const others = offered.filter((one) => !isOwn(one) && !this.#isPassedOn(one, own))
     this.#wasTaken ||= offered.some((one) => isOwn(one) && !one.source && this.#ats.has(one.at))
     this.#successor ??= others.find((one) => this.#isSuccessor(one, own))
-    // Wait for a rival with a newer version, which is about to add this one to its ancestry.
+    // Do nothing if a rival publisher has a newer version, because that rival is about to add ours to its ancestry.
     const hasRival = others.some((one) => one.source && isNewer(one, own))
     if (this.#successor !== undefined || hasRival) return undefined
     const { isEnforced } = this.#hub.signatures
     const raised = isEnforced ? this.#raise(own, keys, offered.filter(isOwn)) : own
-    // A machine has no proof for some of its versions, so with an enforced device list its claim alone must not raise `at`.
+    // With an enforced device list, ignore later versions that machines only claim, because an unproven claim must not raise `at`.
     const kept = keys
       .flatMap((key) => this.#hub.machines.currentOf(key))
       .filter(({ at }) => !isEnforced || at < raised.at)
-    // A version may have an ancestry even if its peer announces none.
+    // Compare with an empty ancestry where a peer announces none, because its version may still have one.
     const unnamed = [...others, ...kept.filter((one) => !this.#isPassedOn(one, own))].filter(
       (one: VersionMetadata) => !replaces(raised, { ...one, replaces: {} }),
     )
@@ -74,7 +74,7 @@ export class VersionOrder {
 
   /**
    * Raises `at` above the proofs that machines have announced (signatures.md 3.2).
-   * @param copies what peers offer of the same version, which may have been signed before.
+   * @param copies the peers' offers of the same version, which may have been signed earlier.
    */
   #raise<Own extends OfferValue>(
     own: Own,
@@ -107,7 +107,7 @@ export class VersionOrder {
     return one.replaces === undefined && isSameContent(one, own) && isOwn
   }
 
-  /** A version that only replaces earlier publications of the same files is no successor: the user is rolling back to those files. */
+  /** Whether `other` supersedes ours. Not if it only replaces earlier publications of the same files: the user is rolling back. */
   #isSuccessor(other: OfferValue, own: OfferValue): boolean {
     if (other.replaces === undefined || !replaces(other, own)) return false
     return other.source || this.#wasTaken || this.#ats.has(coveredAt(other, own) ?? -1)

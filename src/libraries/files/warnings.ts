@@ -7,7 +7,7 @@ import { readStatus, statusKey } from '../../../protocol/files/fleet.ts'
 import { knownValues, type Scope, type WarningOptions } from '../kit.ts'
 import type { Holding } from './served-version.ts'
 
-/** Each machine of a large fleet may fail in the same minute. */
+/** The limit on warnings per minute. It is high, because every machine of a large fleet may fail in the same minute. */
 const PER_MINUTE_MAX = 256
 
 const REASONS: Readonly<Record<FilesProblem, string>> = {
@@ -19,7 +19,7 @@ const REASONS: Readonly<Record<FilesProblem, string>> = {
   unsafe: 'it takes the list of files for wrong or unsafe',
 }
 
-/** A peer has given up the version that this node offers with a key. */
+/** Called when a peer has given up fetching the version that this node offers under `key`. */
 export type FailureListener = (uuid: Uuid, key: string, reason: string) => void
 
 /** Emits the warning `offer-failed`. */
@@ -45,7 +45,7 @@ export class PeerProblems {
     this.#scope = scope
   }
 
-  /** Calls back before the warning about a failed fetch of a peer. @returns a function that unsubscribes. */
+  /** Registers a listener that is called before each warning about a peer's failed fetch. @returns a function that unsubscribes. */
   watchFailures(listener: FailureListener): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)

@@ -1,4 +1,4 @@
-// Signs the entries of one map, and checks those of others against the list of devices. Without a device key, every entry counts.
+// Signs the entries of one map, and checks received entries against the list of devices. Without a device key, all are accepted.
 // Spec: maps.md 7.
 
 import { fromHex, toHex, Writer } from '../../../protocol/base/bytes.ts'
@@ -20,12 +20,12 @@ export class Authority implements EntryChecker {
     this.#hash = hash
   }
 
-  /** Why this node may not write a key. A refusal is reported. */
+  /** Returns why this node may not write `key`, and reports that refusal. Undefined if it may. */
   ownRefusal(key: string): string | undefined {
     return this.rights.refusal({ device: this.rights.holder }, 'write', this.#subjectOf(key))
   }
 
-  /** Only for a node with a device key. The digest covers whether the node is a tab or a bridge. */
+  /** Signs the digest of an entry, which includes whether the node is a tab or a bridge. The node must have a device key. */
   sign(digest: Uint8Array): Uint8Array {
     return fromHex((this.rights.signAsHolder(LABEL, this.#dataOf(digest)) as Signed).signature)
   }

@@ -1,4 +1,4 @@
-// The clock of a map, by which entries expire. It goes on over restarts, and stands still while the machine is off.
+// The clock by which the entries of a map expire. It continues across restarts, and stands still while the machine is off.
 // Spec: maps.md 8.
 
 import { type Reading, resume } from '../../../protocol/maps/file-format.ts'
@@ -8,7 +8,7 @@ export class MapClock {
   readonly #clock: NodeClock
   readonly #aheadMs: number
 
-  /** @param last the reading that the file has. */
+  /** @param last the latest clock reading that is saved in the map's file. */
   constructor(clock: NodeClock, last: Reading | undefined) {
     const uptimeMs = Math.floor(clock.uptime())
     this.#clock = clock

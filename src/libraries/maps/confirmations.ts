@@ -17,7 +17,7 @@ const LONG_MS = 60_000
 interface Round {
   readonly number: number
   readonly beganAt: number
-  /** Undefined: the first holder that confirms is enough. */
+  /** The names of the nodes that must confirm. If undefined, the first holder that confirms is enough. */
   readonly names: ReadonlySet<string> | undefined
   readonly asked: Set<Uuid>
   /** The names that have confirmed, and may have left since. */
@@ -58,9 +58,9 @@ export class MapConfirmations {
   }
 
   /**
-   * Waits for some nodes.
-   * @param namesOf gives their names. Undefined: any holder.
-   * @param ready they are asked when this has resolved, which counts for the timeout.
+   * Waits until other nodes confirm that they have stored this node's entries.
+   * @param namesOf returns the names of the nodes that must confirm, or undefined if any holder is enough.
+   * @param ready the nodes are asked only after this has resolved. The timeout already runs meanwhile.
    */
   async wait(
     namesOf: () => readonly string[] | undefined,
@@ -115,10 +115,10 @@ export class MapConfirmations {
     })
   }
 
-  /** Asks the holders that have not been asked yet. Call it whenever one may have come. */
+  /** Requests confirmations from the holders that have not been asked yet. Call it whenever a holder may have joined. */
   ask(): void {
     if (this.#rounds.size === 0) return
-    // The holder that has confirmed last comes first, so that one with a full disk delays only one write.
+    // Ask the holder with the latest confirmation first, so that a holder with a full disk delays only one write.
     const holders = this.#holders().sort(
       (one, other) => other.partner.confirmed - one.partner.confirmed,
     )
@@ -157,7 +157,7 @@ export class MapConfirmations {
     return round.names === undefined ? round.confirmed.size > 0 : missing.length === 0
   }
 
-  /** Of several present nodes with one name, such as clones, all have to confirm. */
+  /** The names that have yet to confirm. If several present nodes share a name, as clones do, all of them must confirm. */
   #missingOf({ number, names, confirmed }: Round): string[] {
     const behind = new Set<string>()
     for (const { partner, name } of this.#holders()) {

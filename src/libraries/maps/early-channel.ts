@@ -7,7 +7,7 @@ import type { Channel, ChannelMessage, Scope } from '../kit.ts'
 
 export class EarlyChannel {
   readonly channel: Channel
-  /** The last STATE of each peer, which is enough to start a sync. Undefined once the map listens itself. */
+  /** Each peer's last STATE message, which is enough to start a sync. Undefined once the map handles messages itself. */
   #states: Map<Uuid, ChannelMessage> | undefined = new Map()
 
   constructor(scope: Scope, name: string) {

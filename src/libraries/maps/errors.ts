@@ -3,18 +3,18 @@
 import { LyreError, TimeoutError } from '../kit.ts'
 
 /**
- * `too-large`: a key or a value exceeds its limit. `full`: the map does. `forbidden`: this node lacks the right `write`.
- * `no-holder`: the map is open with `memory`, and no present node keeps it. `conflict`: a write of this node has lost.
- * `no-value`: update() has found nothing to change.
+ * `too-large`: a key or a value exceeds its limit. `full`: the map has reached its limit. `forbidden`: this node lacks the right `write`.
+ * `no-holder`: the map is open with `memory`, and no present node keeps it. `conflict`: a concurrent write has won over this node's.
+ * `no-value`: update() was called for a key without a value.
  */
 export type MapFailure = 'too-large' | 'full' | 'forbidden' | 'no-holder' | 'conflict' | 'no-value'
 
-/** A write to a map was refused, or has lost against another one. */
+/** A write to a map was refused, or has lost a conflict with a concurrent write. */
 export class MapError extends LyreError {
   override readonly name = 'MapError'
   readonly code = 'ERR_LYRE_MAP'
   readonly reason: MapFailure
-  /** The keys that it is about. */
+  /** The keys whose writes failed. */
   readonly keys: readonly string[]
 
   constructor(reason: MapFailure, message: string, keys: readonly string[]) {
@@ -26,7 +26,7 @@ export class MapError extends LyreError {
 
 /** The `TimeoutError` of a map: some nodes have not answered. */
 export class MapTimeoutError extends TimeoutError {
-  /** Their names. It is empty if no node holds the map. */
+  /** The names of the nodes that have not answered. Empty if no node holds the map. */
   readonly missing: readonly string[]
 
   constructor(message: string, missing: readonly string[]) {

@@ -52,8 +52,9 @@ export function openMap(lyre: Lyre, name: string, options: MapOptions = {}): Pro
 }
 
 /**
- * Reads what a state folder on the disk of a node holds back of a map, because it comes from another network. Another program may use that folder meanwhile.
- * @returns undefined if there is nothing. @throws UsageError if an argument is wrong; the errors of the disk.
+ * Reads the entries of a map that are quarantined in the state folder `state`, on the node's disk, because they come from another network.
+ * Another program may use that folder meanwhile.
+ * @returns undefined if nothing is quarantined. @throws UsageError if an argument is wrong; the errors of the disk.
  */
 export function readHeldMap(lyre: Lyre, name: string, state: string): Promise<HeldMap | undefined> {
   checkNode(lyre, 'readHeldMap()')

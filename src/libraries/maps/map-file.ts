@@ -13,19 +13,19 @@ import {
 } from '../../../protocol/maps/file-format.ts'
 import { closeAfter, codeOf, isMissing, type Lyre, saveFile, UsageError } from '../kit.ts'
 
-/** In the state folder. */
+/** The subfolder of the state folder that holds the files of maps. */
 export const FOLDER = 'maps'
-/** A smaller file is not worth replacing. */
+/** A file is compacted only when it exceeds twice the size of its current entries by this many bytes. */
 const SLACK_BYTES = 65_536
 const DISK_FULL: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT'])
 
-/** What one sync writes. */
+/** The data for one save of the map's file. */
 export interface Batch {
   readonly reading: Reading
   readonly changed: readonly Entry[]
-  /** All entries, with the changed ones. */
+  /** Returns all entries of the map, including the changed ones. */
   readonly all: () => Iterable<Entry>
-  /** About how many bytes those take. */
+  /** The approximate size of all entries, in bytes. */
   readonly allBytes: number
   /** Whether the file must be rewritten without its earlier records. */
   readonly mustReplace: boolean
@@ -33,14 +33,14 @@ export interface Batch {
   readonly isIdle: boolean
 }
 
-/** Its calls must not overlap. */
+/** The file of one map. Calls of its methods must not overlap. */
 export class MapFile {
   readonly #lyre: Lyre
   readonly #map: string
   readonly #name: string
-  /** Undefined while there is no file that can be extended. */
+  /** The path and size of the file as this node left it. Undefined while there is no file to append to. */
   #end: { readonly path: string; readonly bytes: number; readonly tailBytes?: number } | undefined
-  /** After a failed sync, the system may show bytes that the disk does not have. */
+  /** If set, the next save rewrites the file, because after a failed fsync, reads may return bytes that are not on the disk. */
   #hasFailed = false
   #isFolderSynced = false
 
@@ -51,9 +51,9 @@ export class MapFile {
   }
 
   /**
-   * @param claim gets the folder before the file is read.
+   * @param claim called with the path of the maps folder before the file is read.
    * @returns undefined if there is no file.
-   * @throws UsageError if a later version has written it; the errors of the disk, because a new file would replace an unreadable one.
+   * @throws UsageError if a later Lyre wrote the file; any read error, because a new file would otherwise replace the unreadable one.
    */
   async read(hash: Hash, claim: (folder: string) => Promise<void>): Promise<Log | undefined> {
     const { disk } = this.#lyre
@@ -77,7 +77,7 @@ export class MapFile {
     return new Log(hash, this.#name, bytes)
   }
 
-  /** The file is torn or damaged, so the next save() replaces it. If the disk is too full for that, it overwrites the tail. */
+  /** Marks the file as torn or damaged, so the next save() replaces it or, if the disk is too full, overwrites the bad tail. */
   abandon(tailBytes: number): void {
     this.#end &&= { ...this.#end, tailBytes }
     this.#hasFailed = true
@@ -122,7 +122,7 @@ export class MapFile {
     this.#isFolderSynced = true
   }
 
-  /** @returns false if the file is not as this node has left it. */
+  /** Appends the changed entries. @returns false if the file is missing, or its size was changed by somebody else. */
   async #extend({ reading, changed }: Batch): Promise<boolean> {
     if (this.#end === undefined) return false
     const { disk } = this.#lyre
@@ -143,7 +143,7 @@ export class MapFile {
           await file.datasync()
           await file.write(seal, 0, seal.length, offset + records.length)
         } catch (error) {
-          // A write that was rejected should not show after a restart.
+          // Remove the partial write, so that a rejected change does not reappear after a restart.
           await file.truncate(offset).catch(() => {})
           throw error
         }

@@ -41,7 +41,7 @@ import { Edits } from './value-edits.ts'
 import { View } from './view.ts'
 import { Writes } from './writes.ts'
 
-/** Holders send their STATE several times within this time after a change. */
+/** How long this node may be ahead of all holders before that is reported. Holders send several STATE messages in this time. */
 const AHEAD_MS = 10_000
 
 export class OpenMap extends Opened<MapEvents> implements SharedMap {
@@ -56,7 +56,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
   readonly #view: View
   readonly #edits: Edits
   readonly #checks: Checks
-  /** The conflicts found while opening, as winner and loser. Undefined once the program has the map. */
+  /** The conflicts found while opening, as [winner, loser]. open() emits them at its end, and sets this to undefined. */
   #early: (readonly [Entry, Entry])[] | undefined = []
   /** Whether this node has had entries for a while that no present holder has. */
   #isAhead = false
@@ -81,7 +81,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
       settled: () => this.#handleSettled(),
     })
     const timer = (callback: () => void) => new ResettableTimer(lyre.clock, callback)
-    // A simulation runs the code that awaits a promise only after a callback of the clock.
+    // Schedule an empty callback, because the simulator resumes code that awaits a promise only after a clock callback.
     const woke = () => lyre.clock.defer(() => {})
     this.#waiters = new Waiters({ now: () => lyre.clock.now(), timer }, woke)
     const confirmations = new MapConfirmations(context, replica, exchange, this.#waiters)
@@ -253,12 +253,12 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
     return this.#closing
   }
 
-  /** The nodes that have to confirm. Undefined: the first holder that comes. */
+  /** The names of the nodes that have to confirm a synced() call. Undefined means that any one holder is enough. */
   #namesOf(nodes: readonly string[] | undefined): readonly string[] | undefined {
     const present = this.#confirmations.holderNames()
     if (nodes === undefined) return present.length > 0 ? present : undefined
     const own = this.#context.scope.lyre.name
-    // The list may name this node, so that all nodes can use the same one. A clone with this name still has to confirm.
+    // `nodes` may include this node, so that all nodes can pass the same list. A clone with our name still has to confirm.
     const isDone = this.#writes.saver?.isSaved && !present.includes(own)
     return nodes.filter((name) => name !== own || !isDone)
   }

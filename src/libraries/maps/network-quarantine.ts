@@ -8,16 +8,16 @@ import { fileNameOf, Log } from '../../../protocol/maps/file-format.ts'
 import { type Disk, isMissing, type Lyre, Rights, type Scope, saveFile } from '../kit.ts'
 import type { Reports } from './problem-reports.ts'
 
-/** A command in another process adopts or drops a held file, so the node polls for it at this interval. */
+/** How often the node checks for quarantined files, because a command in another process may adopt or drop them. */
 const POLL_MS = 10_000
 
 /** Identifies a sealed network. */
 interface Label {
   /** The public half of the network key. */
   readonly key: string
-  /** From the key file. It stays when the key is rotated. */
+  /** The network id from the key file. It stays the same when the key is rotated. */
   readonly id?: string | undefined
-  /** The network of the list of devices. */
+  /** The network id from the list of devices. */
   readonly devices?: string | undefined
 }
 
@@ -37,7 +37,7 @@ export class MapFolder {
     this.#stem = folderNameOf(map)
   }
 
-  /** Call it before the file is read. @throws the errors of the disk if a foreign file cannot be quarantined. */
+  /** Labels the map's file, or quarantines a foreign one. Call it before reading. @throws the disk's error if quarantining fails. */
   async claim(scope: Scope, reports: Reports): Promise<void> {
     const { lyre } = scope
     const [stored, { security }] = [await this.#readLabel(), lyre.diagnostics()]
@@ -55,13 +55,13 @@ export class MapFolder {
     if (isSame) label = { key, id: label.id ?? stored?.id, devices: label.devices }
     else if (comparable.length === 0) reports.handleOtherKey(true)
     if (!isSame && comparable.length > 0) await this.#exchange(lyre, stored as Label, label)
-    // The map works without its label. A disk that refuses it also refuses the map, which is reported.
+    // Ignore a failed save: the map works without its label, and the same disk fault is reported when the map is saved.
     else if (JSON.stringify(label) !== JSON.stringify(stored))
       await this.#save(label).catch(() => {})
     await this.#followHeld(scope, reports)
   }
 
-  /** The entries that are held back, with the time that they had left. */
+  /** Reads the quarantined entries, each with the time that was left until its expiry. */
   async readHeld(): Promise<{ readonly entry: Entry; readonly leftMs: number }[] | undefined> {
     const files = await this.#heldFiles()
     const latest = new Map<string, { readonly entry: Entry; readonly leftMs: number }>()
@@ -82,7 +82,7 @@ export class MapFolder {
     await this.#disk.sync(this.#path)
   }
 
-  /** The label changes between the two renames, so that a power cut never leaves a file with the wrong one. */
+  /** Swaps the map's file for that of the network `to`. Saving the label between the renames keeps it right after a power cut. */
   async #exchange(lyre: Lyre, from: Label, to: Label): Promise<void> {
     const [disk, own] = [this.#disk, fileNameOf(this.#map)]
     const prefixOf = ({ id, devices }: Label): string => `${this.#stem}.${id ?? devices}.`

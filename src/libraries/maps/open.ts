@@ -30,12 +30,12 @@ export async function openMapWith(
   const settings = settingsOf(lyre, name, options)
   const { signal } = settings
   const scopes = scopesOf(lyre)
-  // A map that has closed may still write its file.
+  // Wait for a closed map of the same name, which may still be writing its file.
   if (scopes.get(name)?.isClosed) await scopes.get(name)?.undone()
   signal?.throwIfAborted()
   const stopping = () => new UsageError(`the map ${name} cannot be opened, because the node stops`)
   if (lyre.state === 'stopping') throw stopping()
-  // The program may restart the node meanwhile.
+  // Loop, because the program may restart the node while start() is awaited.
   do await lyre.start()
   while (lyre.state === 'starting')
   if (scopes.get(name)?.isClosed === false) {

@@ -82,7 +82,7 @@ export function settingsOf(
   }
 }
 
-/** @throws MapError if it is too long, UsageError if it is no key for another reason. */
+/** @throws MapError if the key is too long, UsageError if it is otherwise invalid. */
 export function checkKey(key: string): void {
   if (isKey(key)) return
   const bytes = typeof key === 'string' ? utf8(key).length : 0

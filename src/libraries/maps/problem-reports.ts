@@ -6,7 +6,7 @@ import { KEYS_MAX, TOTAL_BYTES_MAX } from '../../../protocol/maps/maps.ts'
 import { quoted, type Scope, type StallDetector } from '../kit.ts'
 import type { MapConflict } from './types.ts'
 
-/** What the limits of a map are, for messages. */
+/** Describes each limit of a map, with advice, for use in messages. */
 export const LIMITS = {
   keys: `${KEYS_MAX} keys, with the deleted ones: copy it to a new name`,
   bytes: `${TOTAL_BYTES_MAX / 2 ** 20} MiB of values: delete some`,
@@ -36,7 +36,7 @@ export class Reports {
     return this.#scope.progress({ code: 'map-behind', subject: this.#name, text })
   }
 
-  /** @param holders the present ones, which all lack something that this node shows. An empty list clears the problem. */
+  /** Reports that this node has changes that all holders lack. @param holders the present ones. An empty list clears the problem. */
   handleAhead(holders: readonly string[]): void {
     const about = this.#about('ahead')
     const text = `this node shows changes of the map ${this.#name} that ${holders.slice(0, 5).join(', ')} no longer has, as after restoring a backup: change any key from here to pass them on, or restart this node to see what the holders have`
@@ -44,7 +44,7 @@ export class Reports {
     else this.#scope.raise('map-behind', text, about)
   }
 
-  /** @param missing the nodes for which a call has waited long. Empty: for any holder. Undefined: no call has. */
+  /** Reports a long wait. @param missing the awaited nodes, or an empty list for any holder. Undefined clears the problem. */
   handleWaiting(missing: readonly string[] | undefined): void {
     const about = this.#about('wait')
     if (missing === undefined) {
@@ -56,7 +56,7 @@ export class Reports {
     this.#scope.raise('map-waiting', text, { ...about, quietMs: NEVER })
   }
 
-  /** @param keys those whose values a peer has replaced by entries that it may not pass on. */
+  /** Reports outdated values. @param keys the keys for which a peer has newer entries that it may not pass on. */
   handleOvertaken(keys: ReadonlySet<string>): void {
     if (keys.size === this.#overtakenCount) return
     this.#overtakenCount = keys.size
@@ -67,7 +67,7 @@ export class Reports {
     else this.#scope.raise('map-behind', text, { ...about, quietMs: NEVER })
   }
 
-  /** @param field one that the validator has hidden. */
+  /** Warns that set() has removed an expiry or a field. @param field a field that the validator hides from the program. */
   handleDropped(key: string, field: string | undefined, hadExpiry: boolean): void {
     const hidden = field && `its field ${field}, which the option keys hides`
     const what = [hidden, hadExpiry && 'its expiry'].filter(Boolean).join(', and ')
@@ -86,7 +86,7 @@ export class Reports {
     this.#scope.emitWarning('map-behind', text)
   }
 
-  /** @param state the state folder, if it has a map that is held back. */
+  /** Reports quarantined entries of this map. @param state the state folder that holds them. Undefined clears the problem. */
   handleHeld(state: string | undefined): void {
     const about = this.#about('network')
     if (state === undefined) {
@@ -121,7 +121,7 @@ export class Reports {
     this.#scope.lose('map-damaged', count, () => text, { subject: this.#name, severity: 'warning' })
   }
 
-  /** @param isSure false if the key was written so often that the winner may have known the loser. */
+  /** Reports a lost write. @param isSure false if the key was written too often to tell whether the writes were concurrent. */
   handleConflict({ key, kept, lost }: MapConflict, isSure: boolean): void {
     const text = isSure
       ? `${kept.writer} and ${lost.writer} changed ${key} in the map ${this.#name} without knowing of each other, and the change of ${lost.writer} is lost: check the key`
@@ -130,7 +130,7 @@ export class Reports {
     this.#scope.lose('map-conflict', 1, () => text, { subject: this.#name, severity: 'warning' })
   }
 
-  /** @param failure undefined if the key has no invalid value. */
+  /** Tracks and reports the keys with invalid values. @param failure the validator's message. Undefined clears the key. */
   handleValidity(key: string, failure: string | undefined): void {
     if (failure !== undefined) {
       this.#invalid.add(key)
@@ -153,7 +153,7 @@ export class Reports {
     this.#scope.warn('map-invalid', text, this.#about(`peer ${peer}`))
   }
 
-  /** `Rights` reports `forbidden` itself, and handleSize() reports `full`. */
+  /** Warns of a refused entry. Ignores the causes `forbidden`, which `Rights` reports, and `full`, which handleSize() reports. */
   handleRefusal(cause: Refusal, key: string, peer = 'a peer'): void {
     if (cause === 'forged') {
       const text = `${peer} sent an entry of the map ${this.#name} with a wrong signature, which was ignored`
@@ -176,7 +176,7 @@ export class Reports {
     this.#scope.raise('map-invalid', text, { ...about, severity: 'warning', quietMs: NEVER })
   }
 
-  /** @param fullness the limit that the map has reached. `refusing`: it keeps out entries of peers. */
+  /** @param fullness the limit that the map has reached, or `refusing` if it is so full that it refuses entries from peers. */
   handleSize(fullness: keyof typeof LIMITS | 'refusing' | undefined): void {
     if (fullness === this.#fullness) return
     this.#fullness = fullness

@@ -22,7 +22,7 @@ export class Checks {
     this.#waiters = waiters
   }
 
-  /** @param limits for each piece of the values. */
+  /** Sends the proposed values to the holders in batches, and collects their verdicts. @param limits apply to each batch. */
   run(proposals: readonly Proposal[], limits: WaitLimits): Promise<MapCheck> {
     return this.#jobs.take(async () => {
       const replica = this.#replica

@@ -8,13 +8,13 @@ import type { Replica } from '../../../protocol/maps/replica.ts'
 import type { Channel, ChannelMessage, ResettableTimer, SlowPeers, StallDetector } from '../kit.ts'
 import type { MapContext } from './context.ts'
 
-/** Timers do not count the time that a machine sleeps, and cannot wait for months. */
+/** The longest timer delay. It is capped because timers pause while the machine sleeps, and cannot wait for months. */
 const SLEEP_MAX_MS = 60_000
 
 export interface ExchangeHandlers {
-  /** @param from the name of the peer whose message has caused it. */
+  /** Called for each event of the table. @param from the name of the peer whose message caused the event. */
   readonly event: (event: TableEvent, from: string | undefined) => void
-  /** Something may have changed. */
+  /** Called after each input to the replica, whose state may have changed. */
   readonly settled: () => void
 }
 
@@ -47,7 +47,7 @@ export class Exchange {
     scope.on(channel, 'message', (message) => this.#read(message))
     scope.own(authority.rights.watch(() => this.run((now) => replica.handleRights(now))))
     this.run((now) => {
-      // The list may have changed while the file was read.
+      // Recheck the rights, because the list of devices may have changed while the file was read.
       if (authority.rights.hasDevices) replica.handleRights(now)
       for (const { uuid } of channel.peers()) replica.handleEnter(uuid)
     })

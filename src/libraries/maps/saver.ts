@@ -1,4 +1,4 @@
-// Keeps the file of a map up to date, and tries again after a failure. Changes that overlap share one sync.
+// Keeps the file of a map up to date, and retries after a failure. Concurrent changes share one fsync.
 // Spec: maps.md 9.
 
 import { type Entry, sizeOf } from '../../../protocol/maps/entry.ts'
@@ -11,9 +11,9 @@ const READING_MS = 60_000
 const RETRY_MS = { first: 1_000, max: 60_000 } as const
 
 export interface SaverHandlers {
-  /** save() should be called. */
+  /** Asks the owner to call save(). */
   readonly due: () => void
-  /** The disk has the table as it was at this `changeCount`. */
+  /** Called after a save, with the `changeCount` of the table that is now on the disk. */
   readonly saved: (changeCount: number) => void
 }
 
@@ -26,9 +26,9 @@ export class Saver {
   /** The keys whose entries are not in the file yet. */
   #unsaved = new Set<string>()
   #savedCount = -1
-  /** Whether the file has an entry that would win again if its signer got the right back. */
+  /** Whether the file must be rewritten, because it has a replaced entry that would win again if its signer regained the right. */
   #hasObsoleteWinner = false
-  /** 0 unless the last attempt has failed. */
+  /** The current retry delay, or 0 if the last save succeeded. */
   #retryMs = 0
 
   constructor(context: MapContext, file: MapFile, handlers: SaverHandlers) {
@@ -43,14 +43,14 @@ export class Saver {
     return this.#savedCount === this.#context.table.changeCount
   }
 
-  /** An entry has come from a peer, or has expired. @param isLower whether it has replaced one that outranks it. */
+  /** Marks a key as unsaved after a peer's write or an expiry. @param isLower whether the new entry ranks below the old one. */
   handleChange(key: string, isLower: boolean): void {
     this.#hasObsoleteWinner ||= isLower
     this.#unsaved.add(key)
     if (this.#retryMs === 0) this.#handlers.due()
   }
 
-  /** Saves the changes so far, and these writes of this node. Calls must not overlap. @throws the errors of the disk. */
+  /** Saves all unsaved changes, plus this node's new entries `own`. Calls must not overlap. @throws the errors of the disk. */
   async save(own: readonly Entry[]): Promise<void> {
     const { table, clock, reports } = this.#context
     const { changeCount } = table

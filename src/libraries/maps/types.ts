@@ -22,11 +22,11 @@ export interface MapOptions<Keys extends KeySchemas = KeySchemas> {
    * these keys, and only valid values. Default: all keys, with any value.
    */
   readonly keys?: Keys | undefined
-  /** Whether the node does without a disk. Its writes then resolve when another node has stored them. Default: false. */
+  /** Keeps the map only in memory. A write then resolves when another node has stored it. Default: false. */
   readonly memory?: boolean | undefined
   /** How long openMap() looks for a node that has the map open. Default: until all nodes have answered. */
   readonly findMs?: number | undefined
-  /** Ends the opening, or closes the map. */
+  /** Aborting it cancels openMap(), or closes the map if it is already open. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -42,7 +42,7 @@ export interface MapSetOptions {
   readonly expiresMs?: number | undefined
 }
 
-/** When a wait ends. */
+/** The timeout and abort signal of a call that waits for other nodes. */
 export interface MapWaitOptions {
   /** Default: 30,000. It may be Infinity. */
   readonly timeoutMs?: number | undefined
@@ -61,13 +61,13 @@ export interface MapEntry<Value = unknown> {
   readonly value: Value
   /** The name of the node that wrote it. It is verified only in a network that enforces its list of devices. */
   readonly writer: string
-  /** Milliseconds since 1970 by the clock of the writer, which may be wrong. A Date can hold it. */
+  /** When it was written, in milliseconds since 1970 by the writer's clock, which may be wrong. Always valid for a Date. */
   readonly writtenAt: number
   /** How much time the value has left. Missing if it does not expire. */
   readonly expiresInMs?: number
 }
 
-/** An entry of the keys of a pattern. A comparison of `key` narrows the type of `value`. */
+/** An entry whose key matches `Pattern`. Checking `key` narrows the type of `value`. */
 export type TypedMapEntry<Keys, Pattern = '*', Missing = never> = Omit<MapEntry, 'key' | 'value'> &
   KeyedValue<Keys, PatternsAt<Keys, Pattern>, Missing>
 
@@ -77,7 +77,7 @@ export interface ReviewedEntry extends MapEntry {
   readonly signer: { readonly id: string; readonly via: Via | undefined } | undefined
   /** Whether the rules let the signer write this key, also if the list of devices is not enforced yet. */
   readonly isAllowed: boolean
-  /** Whether nodes refuse it, because its signer lacks the right. A device may have signed it without ever having had that. */
+  /** Whether nodes refuse the entry because its signer lacks the right `write`. The signer may never have had that right. */
   readonly isStranded: boolean
 }
 
@@ -88,20 +88,20 @@ export interface MapConflict {
   readonly lost: MapEntry
 }
 
-/** A value that a holder would hide. */
+/** A value that a holder's validator rejects, so that the holder would hide it. */
 export interface MapRefusal {
   /** The name of the holder. */
   readonly node: string
   readonly key: string
-  /** What its validator says. */
+  /** The error message of the holder's validator. */
   readonly reason: string
 }
 
-/** What the present holders say about values. */
+/** The result of `map.check()`: whether the validators of the present holders accept the values. */
 export interface MapCheck {
   /** The first refusal of each holder that has one. */
   readonly refusals: readonly MapRefusal[]
-  /** The holders that have not answered in time, or whose Lyre cannot. */
+  /** The holders that have not answered in time, or whose version of Lyre does not support check(). */
   readonly unknown: readonly string[]
 }
 
@@ -113,13 +113,13 @@ export interface MapEvents {
 /** The state of a map at this node. */
 export interface MapStatus {
   readonly name: string
-  /** The keys with a value. */
+  /** The number of keys that have a value. */
   readonly keys: number
-  /** The deleted and expired keys, which also count for the limit. */
+  /** The number of deleted and expired keys. They also count towards the limit on keys. */
   readonly tombstones: number
   /** The bytes of all values. */
   readonly bytes: number
-  /** The entries that this node does not pass on, because their signers lack the right. */
+  /** The number of entries that this node does not pass on, because their signers lack the right `write`. */
   readonly stranded: number
   /** The names of the present peers that keep the map on their disks, sorted. */
   readonly holders: readonly string[]
@@ -129,7 +129,7 @@ export interface MapStatus {
   readonly isSaved: boolean
 }
 
-/** What a state folder holds back of a map, because it comes from another network. */
+/** The entries of a map that are quarantined in a state folder, because they come from another network. */
 export interface HeldMap {
   /** Sorted. The value of a deleted or expired key is undefined. */
   readonly entries: readonly Pick<MapEntry, 'key' | 'value' | 'expiresInMs'>[]
@@ -140,7 +140,7 @@ export interface HeldMap {
 /** A map that peers have open. */
 export interface PeerMap {
   readonly name: string
-  /** The names of these peers, sorted. Some may have no disk. */
+  /** The names of the peers that have the map open, sorted. Some may keep it only in memory. */
   readonly nodes: readonly string[]
 }
 

@@ -58,7 +58,7 @@ export class Edits {
     }
   }
 
-  /** @throws UsageError if it is no value, or the validator refuses it; MapError if it is too large. */
+  /** Encodes a value. @throws UsageError if it cannot be encoded, or the validator refuses it; MapError if it is too large. */
   encode(key: string, value: unknown): Uint8Array {
     const data = encodeMapValue(key, value)
     // Validate the value after a JSON round trip, because that is what readers get.
@@ -73,7 +73,7 @@ export class Edits {
   }
 }
 
-/** The path of a stored field that the program has neither seen nor written. */
+/** The path of a stored field that a write would drop: the validator hid it from the program, and the new value lacks it. */
 function droppedField(stored: unknown, shown: unknown, written: unknown): string | undefined {
   if (!isContainer(stored) || !isContainer(shown) || !isContainer(written)) return undefined
   for (const [name, field] of Object.entries(stored)) {

@@ -9,13 +9,13 @@ import type { MapContext } from './context.ts'
 import type { MapSettings } from './options.ts'
 import type { MapConflict, MapEntry, ReviewedEntry } from './types.ts'
 
-/** The latest instant of a Date. A writer's clock may be arbitrarily wrong. */
+/** The largest timestamp that a Date can hold. `writtenAt` is clamped to it, because a writer's clock may be arbitrarily wrong. */
 const TIME_MAX = 8.64e15
 
 interface Watcher {
   readonly pattern: string
   readonly listener: (entry: MapEntry) => void
-  /** The keys for which it was last given a value. */
+  /** The keys that have a value, as far as the listener has been told. */
   readonly shown: Set<string>
 }
 
@@ -24,8 +24,8 @@ export class View {
   readonly #validators: KeyValidators | undefined
   readonly #watchers = new Set<Watcher>()
   /**
-   * For a node without a disk, the last authorized entry of each key. Its table also has the unauthorized ones from review(), and
-   * any device can offer such entries.
+   * The last authorized entry of each key, on a node without a disk. Kept apart from the table, which also has the unauthorized entries
+   * that review() has fetched, and that any device can offer.
    */
   readonly #admitted: Map<string, Entry> | undefined
 
@@ -51,7 +51,7 @@ export class View {
     return entry && this.#isLive(entry) ? entry : undefined
   }
 
-  /** Why the program would not see a value. A key without a validator may be meant for another program. */
+  /** Why the validator would reject a proposed value. A key without a validator passes, as it may be meant for another program. */
   objectTo({ key, data }: Proposal): string | undefined {
     if (this.#validators?.schemaOf(key) === undefined) return undefined
     return this.#validators.validate(key, decodeValue(data)).failure
@@ -64,7 +64,7 @@ export class View {
     })
   }
 
-  /** Also tombstones, and fetched entries. */
+  /** The entries for `map.review()`, including tombstones and the unauthorized entries that were fetched from holders. */
   review(): ReviewedEntry[] {
     const { authority, table } = this.#context
     return this.#matching('*', table.entries()).flatMap((entry) => {
@@ -84,7 +84,7 @@ export class View {
     return { key: lost.key, kept: describe(kept), lost: describe(lost) }
   }
 
-  /** Whether the program learns of the conflicts that an entry wins. */
+  /** Whether the program gets a `conflict` event when this entry wins a conflict. */
   isShown(entry: Entry): boolean {
     return !this.#isForeign(entry) && !this.#isFetched(entry)
   }
@@ -99,7 +99,7 @@ export class View {
   handleChange(changed: Entry): void {
     if (!this.#isFetched(changed)) this.#admitted?.set(changed.key, changed)
     const entry = this.#admitted === undefined ? changed : this.#admitted.get(changed.key)
-    // A value also expires if its signer has lost the right since it came.
+    // Ignore an unauthorized change, unless the admitted value has expired: expiry also applies after its signer lost the right.
     if (entry === undefined || (entry !== changed && this.#isLive(entry))) return
     this.#check(entry)
     for (const watcher of this.#watchers) {
@@ -121,7 +121,7 @@ export class View {
     return { ...described, expiresInMs: Math.max(1, Math.ceil(entry.expiresAt - clock.now())) }
   }
 
-  /** Each call is deferred separately, so that a listener that throws does not affect the others. */
+  /** Passes an entry to a listener. Each call is deferred separately, so that a listener that throws does not affect other calls. */
   #show(watcher: Watcher, entry: Entry): void {
     this.#context.scope.defer(() => {
       if (!this.#watchers.has(watcher)) return
@@ -157,7 +157,7 @@ export class View {
     return found.sort((one, other) => (one.key < other.key ? -1 : 1))
   }
 
-  /** The timer of an expiry may be late, for example after a sleep. */
+  /** Whether an entry has an unexpired value. Checks the clock, because the expiry timer may be late, as after a system sleep. */
   #isLive(entry: Entry): boolean {
     if (!hasValue(entry)) return false
     return !Number.isFinite(entry.expiresAt) || entry.expiresAt > this.#context.clock.now()
@@ -174,7 +174,7 @@ export class View {
     return result.failure === undefined ? result.value : undefined
   }
 
-  /** A key without a validator is no mistake: it may be meant for another program. */
+  /** Reports whether a value is valid. Skips a key without a validator, which may be meant for another program. */
   #check(entry: Entry): void {
     if (this.#validators?.schemaOf(entry.key) === undefined) return
     const result = hasValue(entry)

@@ -1,14 +1,14 @@
-// Gathers the writes of a program, so that those that overlap share one sync or one confirmation.
+// Batches the writes of a program, so that concurrent writes share one fsync or one confirmation.
 
 import type { Entry } from '../../../protocol/maps/entry.ts'
 import { SerialQueue } from '../kit.ts'
 
-/** Hashing, signing and sending this many entries takes a fraction of a second, so a bulk import does not block the event loop. */
+/** The most writes in a batch. Hashing, signing and sending them takes under a second, so a bulk import does not block the event loop. */
 const WRITES_MAX = 1_000
 
 interface Batch {
   readonly entries: Entry[]
-  /** The writes whose entries are made when its job begins. Undefined if no other batch was waiting, so that they are made at once. */
+  /** Callbacks that create the entries when the batch's job starts. Undefined if no batch was waiting: entries are then made at once. */
   readonly deferred: (() => void)[] | undefined
   readonly done: Promise<void>
 }
@@ -24,7 +24,7 @@ export class Batches {
     this.#job = job
   }
 
-  /** Settles as the job of the entry does. @param make is called in the order of the writes. If it throws, only this write fails. */
+  /** Adds a write, and settles with its batch. @param make creates the entry, in call order. If it throws, only this write fails. */
   add(make?: () => Entry): Promise<void> {
     const last = this.#last
     const hasCapacity = last !== undefined && (last.deferred ?? last.entries).length < WRITES_MAX
@@ -59,7 +59,7 @@ export class Batches {
       for (const make of deferred ?? []) make()
       return this.#job(entries)
     })
-    // The job reports its failures, and a job without entries has no caller that waits.
+    // Avoid an unhandled rejection: the job reports its own failures, and nobody awaits a batch without entries.
     done.catch(() => {})
     this.#last = { entries, deferred, done }
     return this.#last

@@ -26,7 +26,7 @@ export interface WriteParts {
   readonly replica: Replica
   readonly exchange: Exchange
   readonly confirmations: MapConfirmations
-  /** Undefined: the node does without a disk. */
+  /** The map's file. Undefined if the map is kept only in memory. */
   readonly file: MapFile | undefined
 }
 
@@ -51,7 +51,7 @@ export class Writes {
       })
   }
 
-  /** @param contentOf is called when the earlier writes have their entries. */
+  /** Queues a write and waits until it is stored. @param contentOf called after the entries of all earlier writes were created. */
   async write(key: string, contentOf: () => Content): Promise<void> {
     await this.#batches.add(() => this.#createPending(key, contentOf))
     if (this.saver === undefined && this.#lost.delete(key)) throw this.#conflictError([key])
@@ -63,7 +63,7 @@ export class Writes {
     if (isOwn(lost) && !isOwn(table.get(lost.key))) this.#lost.add(lost.key)
   }
 
-  /** @throws MapError if a write has lost. Calls that end together all get that error. */
+  /** @throws MapError if a write has lost a conflict. All calls in the same turn of the event loop get that error. */
   checkLosses(): void {
     if (this.#lost.size === 0) return
     const keys = [...this.#lost].sort()
@@ -78,7 +78,7 @@ export class Writes {
     return this.#batches.idle()
   }
 
-  /** Also saves the entries of peers, and the time. It reports a failure as a problem. */
+  /** Waits for pending writes, and also saves received entries and the clock. A failure is reported as a problem, not thrown. */
   async flush(): Promise<void> {
     if (this.saver !== undefined) void this.#batches.add()
     await this.idle()
@@ -105,7 +105,7 @@ export class Writes {
     const { exchange, replica } = this.#parts
     const { scope, pendingWrites, name } = this.#context
     try {
-      // The node may no longer have its state folder.
+      // Do not write after the close, because the node may have released its state folder.
       if (scope.isClosed) throw new UsageError(`the map ${name} was closed before it was written`)
       await this.saver?.save(entries)
     } finally {
@@ -116,7 +116,7 @@ export class Writes {
     if (this.saver === undefined) await this.#deliver()
   }
 
-  /** After a timeout it goes on trying, because this node shows the entries, and holders fetch from it only when it asks. */
+  /** Waits for a holder to confirm. Keeps asking after a timeout: the entries are visible here, and holders fetch only when asked. */
   async #deliver(): Promise<void> {
     const wait = (timeoutMs: number) =>
       this.#parts.confirmations.wait(() => undefined, { timeoutMs, signal: undefined })

@@ -1,4 +1,4 @@
-// The files of a feed in the state folder. Its folder is created with its first file.
+// Stores the files of a feed in a subfolder of the state folder. The subfolder is created with the first file.
 
 import { NO_BYTES } from '../../../../protocol/base/bytes.ts'
 import { BLOCK_BYTES } from '../../../../protocol/feeds/retention.ts'
@@ -10,7 +10,7 @@ import type { Files } from './file-interface.ts'
 const OPEN_MAX = 4
 /** The minimum time between two stat() checks of a file. One for each append would cost a tenth of the throughput in a burst. */
 const STAT_MS = 20
-/** The errors of a disk that has no folder for feeds, and cannot create one now. */
+/** The error codes with which creating the folder for feeds fails on a read-only or full disk. */
 const UNWRITABLE: readonly unknown[] = ['EROFS', 'ENOSPC', 'EDQUOT']
 
 const ignore = () => {}
@@ -97,7 +97,7 @@ export class DiskFiles implements Files {
       await file.datasync()
       if (!this.#named.has(name)) await this.#lyre.disk.sync(this.#folder as string)
     } catch (error) {
-      // A failed sync epoch ranges pages as clean that are not on the disk, so the next attempt has to write them again.
+      // A failed fsync marks pages as clean although they are not on the disk, so the next attempt has to write them again.
       this.#spoiled.set(name, offset)
       await (offset === 0 ? this.remove(name) : file.truncate(offset)).catch(ignore)
       await this.#closeFile(name)
@@ -107,7 +107,7 @@ export class DiskFiles implements Files {
     this.#named.add(name)
     this.#latest = { name, offset, bytes }
     if (!(await isUnlinked)) return
-    // The file may have been replaced by a copy whose directory entries are not fsynced.
+    // The file was deleted or replaced by a copy, so append again, and fsync the directory entries anew.
     this.#isFolderSynced = false
     this.#named.clear()
     await this.#closeFile(name)
@@ -115,7 +115,7 @@ export class DiskFiles implements Files {
   }
 
   async overwrite(name: string, bytes: Uint8Array): Promise<void> {
-    // Whole blocks keep the size of the file as it is. Then a sync writes no metadata, and a full disk still takes the bytes.
+    // Pad to whole blocks, so that the file size stays the same. A sync then writes no metadata, and the write works on a full disk.
     const blocks = new Uint8Array(Math.ceil(bytes.length / BLOCK_BYTES) * BLOCK_BYTES)
     blocks.set(bytes)
     await closeAfter(this.#openToWrite(name), async (file) => {
@@ -143,7 +143,7 @@ export class DiskFiles implements Files {
     for (const name of [...this.#open.keys()]) await this.#closeFile(name)
   }
 
-  /** Writes to an open file still succeed after it was deleted or replaced by a copy, so this compares inodes. */
+  /** Whether the open file was deleted or replaced by a copy. Compares inodes, because writes to such a file still succeed. */
   async #isUnlinked(name: string, file: DiskFile): Promise<boolean> {
     const now = this.#lyre.clock.now()
     if (name === this.#seen?.name && now < this.#seen.at + STAT_MS) return false
@@ -166,11 +166,11 @@ export class DiskFiles implements Files {
 
   async #openToWrite(name: string): Promise<DiskFile> {
     const { disk } = this.#lyre
-    // A killed process may have left the folder, or a name in it, unsynced.
+    // Fsync the folder before the first write, because a killed process may have left it, or a name in it, unsynced.
     if (!this.#isFolderSynced) await this.#createFolder()
     return await disk.open(this.pathOf(name), 'r+').catch(async (error: unknown) => {
       if (!isMissing(error)) throw error
-      // Somebody may have deleted the whole folder.
+      // Recreate the folder first, in case somebody has deleted it.
       await this.#createFolder()
       this.#named.delete(name)
       return await disk.open(this.pathOf(name), 'wx')
@@ -213,7 +213,7 @@ async function salvage(file: DiskFile, bytes: Uint8Array, start: number): Promis
     else bad.push(at)
   }
   if (good === undefined) return false
-  // A block counts as bad if it fails again between two reads that succeed.
+  // Retry the bad blocks, then a good one. If that one now fails too, the fault is in the whole disk and not in single blocks.
   for (const at of bad) await read(at)
   return (await read(good)) === true
 }

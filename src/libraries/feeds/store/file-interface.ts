@@ -1,17 +1,17 @@
-// The files of one feed, and their stand-in for a feed in memory.
+// The interface to the files of one feed, and its in-memory implementation.
 
 import { NO_BYTES, Writer } from '../../../../protocol/base/bytes.ts'
 
 /** The files of one feed. Changes must not overlap in time, except those of different journals. Reads may overlap with everything. */
 export interface Files {
-  /** How messages name a file. */
+  /** The path of a file, for use in messages. */
   pathOf(name: string): string
   /** The names of all files, sorted. */
   list(): Promise<string[]>
   sizeOf(name: string): Promise<number>
   /** The bytes from `start` to before `end`, which the caller must not change. There are fewer if the file is shorter or absent. */
   read(name: string, start?: number, end?: number): Promise<Uint8Array>
-  /** Writes and syncs bytes at the end of a file, which is at `offset`. After a failure, that is still its end. */
+  /** Appends and syncs bytes. `offset` must be the file's current size. After a failure, the file still ends at `offset`. */
   append(name: string, offset: number, bytes: Uint8Array): Promise<void>
   /** Writes and syncs bytes at the beginning of a file, which may be new. */
   overwrite(name: string, bytes: Uint8Array): Promise<void>

@@ -8,7 +8,7 @@ import { SerialQueue, UsageError } from '../../kit.ts'
 import type { Files } from './file-interface.ts'
 import type { Journal, StoreProblem } from './types.ts'
 
-/** Losing these journals loses or repeats entries, so each gets a witness: an empty file that proves it had a state. */
+/** Losing these journals loses or repeats entries, so each gets a witness: an empty file that proves a state was once saved. */
 const WITNESSED: readonly string[] = ['settings', 'position']
 
 /** What a journal needs from its store. */
@@ -78,7 +78,7 @@ export class FileJournal implements Journal {
     })
   }
 
-  /** The folder is gone, with all files. */
+  /** Call it when the feed's folder has vanished, so that the next save recreates the witness file. */
   handleLoss(): void {
     this.#hasWitness = false
   }

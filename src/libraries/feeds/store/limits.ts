@@ -1,4 +1,4 @@
-// The limits of a store: those that it is given, or else those that it has saved. storage.md, section 8.
+// The retention limits of a store: the given options, or else the values saved earlier. storage.md, section 8.
 
 import { isEqual } from '../../../../protocol/base/bytes.ts'
 import {
@@ -14,7 +14,7 @@ const NONE: SavedLimits = { bytesMax: 0, keepMs: 0, keepsUnread: false, fullByte
 /** The fallback if the saved limits are lost. It keeps unread entries, because those limits may have protected them. */
 const LOST: SavedLimits = { ...NONE, keepsUnread: true }
 
-/** What a store may hold. */
+/** The size and age limits of a store, persisted in a journal. */
 export class Limits {
   readonly #journal: FileJournal
   #saved = NONE
@@ -25,12 +25,12 @@ export class Limits {
     this.#journal = journal
   }
 
-  /** Whether somebody has chosen `bytesMax`. */
+  /** Whether `bytesMax` was set explicitly, now or in an earlier run. */
   get isChosen(): boolean {
     return this.#limits.bytesMax > 0
   }
 
-  /** Whether save() has something to do. */
+  /** Whether the limits differ from the saved ones. */
   get isChanged(): boolean {
     return this.#limits !== this.#saved
   }
@@ -72,18 +72,18 @@ export class Limits {
     return !isLost
   }
 
-  /** The disk was full while the store had so many bytes. */
+  /** Records the size of the store at which the disk became full. */
   handleFullDisk(bytes: number): void {
     if (bytes > this.fullBytes) this.#limits = { ...this.#limits, fullBytes: bytes }
   }
 
-  /** The files of the journal are gone. */
+  /** Call it when the journal's files have vanished, so that the limits are saved again. */
   handleLoss(): void {
     this.#journal.handleLoss()
     if (!isEqual(encodeLimits(this.#limits), encodeLimits(NONE))) this.#saved = NONE
   }
 
-  /** Saves what has changed. Both files get it, because damage to one would bring back a former limit. */
+  /** Saves changed limits to both journal files, because damage to one would otherwise bring back an old limit. */
   async save(): Promise<void> {
     if (!this.isChanged) return
     const limits = this.#limits

@@ -1,4 +1,4 @@
-// Remembers outside the segments where the logs end, so that a store notices when their last files are gone. storage.md, section 9.
+// Records each log's end in a separate journal, so that a store notices when its newest segments are gone. storage.md, section 9.
 
 import { isEqual, NO_BYTES } from '../../../../protocol/base/bytes.ts'
 import { tipOf, undisputedUpTo } from '../../../../protocol/feeds/history-comparison.ts'
@@ -25,7 +25,7 @@ export class Tips {
     this.#context = context
   }
 
-  /** Reports what these logs have lost at their ends. @returns the logs, in which lost own entries count as damaged. */
+  /** Compares the logs with their saved tips, and reports losses. @returns the logs, with lost own entries marked as damaged. */
   async check(states: readonly LogState[], feed: string): Promise<readonly LogState[]> {
     const saved = await loadState(this.#journal, decodeTips, feed)
     if (saved === undefined) return states
@@ -46,7 +46,7 @@ export class Tips {
     return mended === undefined ? states : [...states.filter((it) => it !== found), mended]
   }
 
-  /** Saves the tip of the log that takes own entries, and those of these copies. All must be synced. */
+  /** Saves the tips of the log that this node appends to, and of `copies`. All of these logs must already be synced. */
   save(own: Log | undefined, copies: readonly Log[] = []): Promise<void> {
     if (own !== undefined) this.#own = [{ ...own.summary, first: own.span.first }]
     return this.#save(copies)
@@ -68,7 +68,7 @@ export class Tips {
     return this.#saving
   }
 
-  /** @returns undefined if the log has lost nothing at its end. */
+  /** Marks the entries missing from the end of an own log as damaged. @returns the new state, or undefined if none are missing. */
   async #mend(tip: OwnTip, found: LogState | undefined): Promise<LogState | undefined> {
     const { files, now } = this.#context
     const first = found === undefined ? tip.first : tipOf(found.epochRanges) + 1
@@ -81,7 +81,7 @@ export class Tips {
     const log = { ...tip, isOwn: true, stamp: found?.stamp ?? now(), isTorn: true }
     const damaged = [...(found?.damaged ?? []), hole]
     if (found !== undefined) return { ...log, damaged, segments: found.segments }
-    // Without a file, the next opening would take these numbers for deleted by retention.
+    // Create an empty segment, or the next opening would assume that retention deleted these entries.
     await files.append(file, 0, NO_BYTES).catch(() => {})
     return { ...log, damaged, segments: [{ first, size: 0 }] }
   }

@@ -11,7 +11,7 @@ import { Log, type LogContext, type LogState, type Segment } from './log.ts'
 import { newestOf } from './segment-reader.ts'
 import type { StoreOptions } from './types.ts'
 
-/** The most bytes of all logs that wait in memory for their sync. */
+/** The most bytes, across all logs, that may be buffered in memory until the next sync. */
 const UNSYNCED_BYTES_MAX = 1_024 * 1_024
 const DISK_FULL: readonly unknown[] = ['ENOSPC', 'EDQUOT']
 
@@ -39,7 +39,7 @@ export class LogSet {
     return this.#logs
   }
 
-  /** The log that takes own entries. Undefined if they begin a new origin. */
+  /** The log that this node appends to. Undefined if the next append starts a new origin. */
   get own(): Log | undefined {
     const { origins } = this.#context
     return this.#logs.find(
@@ -63,7 +63,7 @@ export class LogSet {
     await this.trim(bytesMax - Math.min(bytes, segmentBytes()), known)
     const isFull = (): boolean =>
       source.isOwn && limits.keepsUnread && this.#charge + bytes > bytesMax && this.isPinned
-    // An entry can be larger than a segment, and there may still be copies to evict.
+    // Trim again for the full size, because an entry can be larger than a segment, and there may still be copies to evict.
     if (isFull()) await this.trim(bytesMax - bytes, known)
     if (isFull()) {
       throw new FeedFullError(
@@ -77,7 +77,7 @@ export class LogSet {
     const mayWait = syncMs > 0 && waiting <= UNSYNCED_BYTES_MAX
     await this.#retryOnFullDisk(log, bytes, () => log.add(source.writer, batches, mayWait))
     if (known === undefined) this.#logs = [...this.#logs, log]
-    // The batches are stored, whatever happens here. The next call reports a failure.
+    // Ignore a failed trim, because the batches are already stored. The next call reports the failure.
     await this.trim(bytesMax, log).catch(() => {})
     onChange()
   }
@@ -89,9 +89,9 @@ export class LogSet {
   }
 
   /**
-   * Deletes segments until the logs take at most so many bytes.
+   * Deletes segments until all logs together fit into `bytesMax`.
    * @param spared a log that must not be deleted entirely.
-   * @param mayLose whether a log may lose entries up to a number, with its oldest segment or entirely.
+   * @param mayLose whether a log may lose its entries up to `last`, by dropping its oldest segment or (`isWhole`) the whole log.
    */
   async trim(
     bytesMax: number,
@@ -112,7 +112,7 @@ export class LogSet {
     }
   }
 
-  /** Deletes the oldest segments of a log whose batches all have this age. */
+  /** Deletes a log's oldest segments as long as all their batches are at least `keepMs` old. */
   async expire(log: Log, keepMs: number): Promise<void> {
     while (!log.isEmpty && !this.#isPinned(log)) {
       const newest = await newestOf(log, log.segments[0] as Segment)
@@ -145,7 +145,7 @@ export class LogSet {
     onChange()
   }
 
-  /** On a full disk, deletes old entries and retries once. Unread ones go only while the store keeps half its size (storage.md 7.4). */
+  /** On a full disk, deletes old entries and retries once. Unread ones are deleted only down to half the store (storage.md 7.4). */
   async #retryOnFullDisk(log: Log, bytes: number, write: () => Promise<void>): Promise<void> {
     try {
       await write()
@@ -157,7 +157,7 @@ export class LogSet {
       const restOf = (victim: Log, isWhole: boolean) =>
         this.#charge - (isWhole ? victim.charge : (victim.segments[0] as Segment).size)
       const mayLose = (victim: Log, last: number, isWhole: boolean) =>
-        // Deleting a log's last segment means writing a header first, and the disk has no space for that.
+        // Keep a log's last segment, because dropping it means writing a header first, and the disk has no space for that.
         (isWhole || victim.segments.length > 1) &&
         (restOf(victim, isWhole) >= floor || this.#countUnread(victim, last) === 0)
       const bytesMax = bytesOnFullDisk(before, bytes + log.unsyncedBytes)

@@ -1,4 +1,4 @@
-// One log: its segments and epoch ranges, and the changes of its files. Callers must serialize changes.
+// One log: tracks its segments and epoch ranges, and writes and deletes its files. Callers must serialize changes.
 
 import { concatenate, Writer } from '../../../../protocol/base/bytes.ts'
 import { FRAME_BYTES, writeRecord } from '../../../../protocol/base/checksummed-records.ts'
@@ -18,7 +18,7 @@ import type { Files } from './file-interface.ts'
 import type { Limits } from './limits.ts'
 import type { LogSummary, StoreOptions } from './types.ts'
 
-/** The most holes that a log remembers. A read finds the others again. */
+/** The most holes (damaged entry ranges) that a log remembers. A forgotten hole is found again when it is read. */
 const HOLES_MAX = 32
 /** How many file offsets are cached. A puller resumes where its last read ended, or at a recent batch if it is at the tip. */
 const SEEK_POINTS_MAX = 32
@@ -27,15 +27,15 @@ const SEEK_POINTS_MAX = 32
 export interface LogContext extends Pick<StoreOptions, 'onChange' | 'onProblem'> {
   readonly files: Files
   readonly limits: Limits
-  /** It shrinks as logs are added. */
+  /** The current size limit of a segment. It shrinks as logs are added. */
   readonly segmentBytes: () => number
   readonly now: () => Stamp
 }
 
-/** A file with the numbers from `first` up to those of the next segment. */
+/** One file of a log. It holds the entries from number `first` up to the start of the next segment. */
 export interface Segment {
   readonly first: number
-  /** With the bytes that wait for their sync. */
+  /** The size in bytes, including buffered bytes that are not written yet. */
   size: number
   /** The age of its first batch. Only the last segment needs it. */
   oldest?: StampedAge | undefined
@@ -48,11 +48,11 @@ export interface LogState extends Omit<LogSummary, 'ranges' | 'bytes'> {
   readonly segments: Segment[]
   /** When its latest record was made. */
   readonly stamp: Stamp
-  /** Whether the last segment ends with bytes that are no record. */
+  /** Whether the last segment ends with bytes that do not form a valid record. */
   readonly isTorn?: boolean
 }
 
-/** In this segment, the records before `offset` have only numbers below `first`. */
+/** A cached read position: all records before `offset` in the segment hold entry numbers below `first`. */
 export interface SeekPoint {
   readonly segment: Segment
   readonly first: number
@@ -71,16 +71,16 @@ export class Log implements Usage {
   #writer: string
   #epochRanges: readonly EpochRange[]
   #stamp: Stamp
-  /** In the order of their discovery. */
+  /** The ranges of damaged entries, in the order in which they were found. */
   #holes: readonly Range[]
   #seekPoints: SeekPoint[] = []
   /** Write buffer: the end of the last segment that is not in the file yet. */
   #unsynced = new Writer()
-  /** Buffering starts only after a successful write, so that append() rejects on a disk that is full or read-only. */
+  /** Whether the last write succeeded. Only then are appends buffered, so that append() rejects on a full or read-only disk. */
   #isWritable = false
   /**
-   * Whether the next write must start a new segment. A torn end may be a bad block, or readable later. Or a failed attempt
-   * has left the file of the next segment, which would hide later numbers in this one.
+   * Whether the next write must start a new segment. Set after a torn end, which may be a bad block or become readable later. Also set
+   * after a failed attempt to start a segment, whose leftover file would hide later entries in the current one.
    */
   #isRolling: boolean
   #bytes = 0
@@ -128,7 +128,7 @@ export class Log implements Usage {
     return this.#unsynced.size
   }
 
-  /** The numbers for which it has segments, whether damaged or not. */
+  /** The range of entry numbers that the segments cover, including damaged entries. */
   get span(): Range {
     return { first: this.segments[0]?.first ?? this.#next, last: this.#next - 1 }
   }
@@ -150,7 +150,7 @@ export class Log implements Usage {
     )
   }
 
-  /** The number after the last one of a segment. */
+  /** The first entry number after a segment. */
   endOf(segment: Segment): number {
     return this.segments.find(({ first }) => first > segment.first)?.first ?? this.#next
   }
@@ -186,7 +186,7 @@ export class Log implements Usage {
   }
 
   /**
-   * Deletes the oldest segment of a log that is not empty. The last one is replaced by a header, so that the epoch ranges and numbers stay.
+   * Deletes the oldest segment of a non-empty log. If it is the only one, a header replaces it, to keep epoch ranges and numbering.
    */
   async dropOldest(): Promise<void> {
     if (this.segments.length === 1) await this.#write([], true, false)
@@ -249,7 +249,7 @@ export class Log implements Usage {
     return last.size + size > bytesMax || spanMs > limits.keepMs / SEGMENTS_PER_LIMIT
   }
 
-  /** @returns the segment that has the records. */
+  /** Writes or buffers records, in a new segment if `isNew`. @returns the segment that holds them. */
   async #write(bodies: readonly Uint8Array[], isNew: boolean, mayWait: boolean): Promise<Segment> {
     if (isNew) {
       await this.flush()

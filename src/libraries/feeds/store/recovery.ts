@@ -1,4 +1,4 @@
-// Finds the logs in the files of a feed. It changes no file that has a whole record. storage.md, section 4.
+// Rebuilds the state of a feed's logs from their files. It never changes a file with a valid record. storage.md, section 4.
 
 import { recordsIn } from '../../../../protocol/base/checksummed-records.ts'
 import { extendEpochRanges } from '../../../../protocol/feeds/epoch-ranges.ts'
@@ -17,7 +17,7 @@ import { type LogContext, type LogState, reportHole, type Segment } from './log.
 type Identity = Pick<SegmentName, 'isOwn' | 'id'>
 type Knowledge = Pick<LogState, 'origin' | 'writer' | 'stamp' | 'since' | 'epochRanges'>
 
-/** Reads the listing and the last segment of each log. @throws UsageError if a file has a later format. */
+/** Lists the files, and replays the last segment of each log. @throws UsageError if a file has a later format. */
 export async function recoverLogs(context: LogContext): Promise<LogState[]> {
   const { files } = context
   const names = await files.list()
@@ -93,7 +93,7 @@ async function replay(
       known ??= content
       continue
     }
-    // Without the header, the segments before have the epoch ranges.
+    // If this segment's header is lost, recover the epoch ranges from the earlier segments.
     known ??= await recall()
     const { origin, writer, stamp, batch } = content
     const epochRanges = known?.epochRanges ?? []

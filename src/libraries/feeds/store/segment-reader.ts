@@ -1,4 +1,4 @@
-// Reads the segments of a log, and finds their damage on the way.
+// Reads the segments of a log, and detects damage while doing so.
 
 import { recordsIn } from '../../../../protocol/base/checksummed-records.ts'
 import { type Batch, batchFrom } from '../../../../protocol/feeds/batch.ts'
@@ -25,10 +25,10 @@ interface Found {
   readonly content: Header | StoredBatch
 }
 
-/** The whole records of a segment from an offset on, a piece at a time. */
+/** Yields the valid records of a segment from the offset `start` on, in one array per piece read. */
 async function* piecesOf(log: Log, segment: Segment, start: number): AsyncIterable<Found[]> {
   const { size } = segment
-  // An end that seemed torn may become readable later. Ignore it, because the next segment has reused its numbers.
+  // Ignore records past the limit: a torn end may become readable later, but the next segment has reused its entry numbers.
   const limit = log.endOf(segment)
   const file = log.fileOf(segment.first)
   for (let length = PIECE_BYTES; start < size; ) {
@@ -46,7 +46,7 @@ async function* piecesOf(log: Log, segment: Segment, start: number): AsyncIterab
   }
 }
 
-/** The batches from a number on, within one segment and without holes. Empty if the log does not have that number. */
+/** Reads consecutive batches from entry `from` up to a hole or the segment's end. Empty if the log lacks that entry. */
 export async function readBatches(
   log: Log,
   from: number,
@@ -86,14 +86,14 @@ export async function readBatches(
       return batches
     }
   }
-  // Retention may have deleted the file meanwhile.
+  // Report damage only if the segment is still listed, because retention may have deleted it during the read.
   if (batches.length === 0 && log.segments.includes(segment)) {
     log.lose(segment, { first: holeFirst, last: end - 1 })
   }
   return batches
 }
 
-/** The epoch range at a number, from the files if the log has forgotten it. */
+/** The epoch range that contains an entry number. Reads the segments if the range is no longer in memory. */
 export async function findEpochRange(log: Log, number: number): Promise<EpochRange | undefined> {
   const known = rangeAt(log.epochRanges, number)
   if (known !== undefined || number > log.span.last) return known

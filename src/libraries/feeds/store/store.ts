@@ -45,7 +45,7 @@ class FileStore implements Store {
   readonly #clock: NodeClock
   readonly #context: LogSetContext
   readonly #changes = new SerialQueue()
-  /** One read at a time bounds the memory and the open files. */
+  /** Serializes reads, to bound memory use and the number of open files. */
   readonly #reads = new SerialQueue()
   readonly #journals = new Map<string, FileJournal>()
   readonly #limits: Limits
@@ -59,7 +59,7 @@ class FileStore implements Store {
   #tipSegment: unknown
   readonly #syncTimer: ResettableTimer
   readonly #expiryTimer: ResettableTimer
-  /** The latest failure that was reported, so that a full disk is not reported at each attempt. */
+  /** The last reported error code for each action, so that a full disk is not reported again at each attempt. */
   readonly #failures = new Map<string, unknown>()
   #closed: Promise<void> | undefined
 
@@ -90,7 +90,7 @@ class FileStore implements Store {
       segmentBytes: () => segmentBytesOf(this.bytesMax, this.#logSet.logs.length),
       now: () => this.#now(),
       drawName: () => bytesToName(lyre.randomBytes(NAME_BYTES)),
-      // The owner does not have the store yet while it opens.
+      // Do not call onChange() while opening, because the caller of openStore() does not have the store yet.
       onChange: () => this.#intake !== undefined && options.onChange(),
     }
     this.#tips = new Tips(new FileJournal('tips', quiet), this.#context)
@@ -252,7 +252,7 @@ class FileStore implements Store {
     if (!this.#syncTimer.isSet) this.#syncTimer.within(ms)
   }
 
-  /** Tries all files, and then rejects with the first error. */
+  /** Flushes all journals and logs, even if some fail, and then rejects with the first error. */
   #sync(): Promise<void> {
     return this.#changes.take(async () => {
       while (!this.#intake.isEmpty) await this.#intake.step()
@@ -269,14 +269,14 @@ class FileStore implements Store {
     })
   }
 
-  /** Deletes what is older than `keepMs`, now and from time to time. */
+  /** Deletes the segments that are older than `keepMs`, and schedules the next check. */
   async #expire(): Promise<void> {
     const { keepMs } = this.#limits
     if (keepMs === Number.POSITIVE_INFINITY) return
     await this.#changes.take(() =>
       this.#attempt('delete old entries', async () => {
         const errors: unknown[] = []
-        // On a full disk, expiring one log can free the space that another needs for its header.
+        // Continue after an error, because on a full disk, expiring one log can free the space that another needs for its header.
         for (const log of this.#logSet.logs) {
           await this.#logSet.expire(log, keepMs).catch((error: unknown) => errors.push(error))
         }
@@ -287,7 +287,7 @@ class FileStore implements Store {
     this.#expiryTimer.within(ms)
   }
 
-  /** Without new records, the time that passes would be forgotten at each boot, and `keepMs` would never be reached. */
+  /** Saves the store's clock if no recent record has. Otherwise each reboot would lose the elapsed time, and `keepMs` never be reached. */
   async #saveClock(afterMs: number): Promise<void> {
     const { logs } = this.#logSet
     if (!Number.isFinite(this.#limits.keepMs) || logs.every(({ isEmpty }) => isEmpty)) return
@@ -304,7 +304,7 @@ class FileStore implements Store {
     if (this.#limits.isChanged) this.#syncLater(RETRY_MS)
   }
 
-  /** Runs a job for which no caller waits, and reports a new kind of failure. */
+  /** Runs a background job. Reports its failure, unless the last attempt failed with the same error code. */
   async #attempt(what: string, job: () => Promise<void>): Promise<void> {
     try {
       await job()

@@ -1,4 +1,4 @@
-// What the rest of a feed sees of its store.
+// The interface between a feed and its store.
 
 import type { Batch, Entry } from '../../../../protocol/feeds/batch.ts'
 import type { EpochRange } from '../../../../protocol/feeds/epoch-ranges.ts'
@@ -6,9 +6,9 @@ import type { Range } from '../../../../protocol/feeds/ranges.ts'
 
 /** A problem that the store survived, but that the user should know about. */
 export type StoreProblem =
-  /** Bytes of a file are wrong. */
+  /** A file is damaged. */
   | { readonly kind: 'damage'; readonly text: string }
-  /** A call has failed for which no caller waits, such as a later sync. */
+  /** A background operation, such as a deferred sync, has failed. */
   | { readonly kind: 'disk'; readonly text: string; readonly action: string }
   /** An action that failed before has succeeded. */
   | { readonly kind: 'mended'; readonly action: string }
@@ -17,7 +17,7 @@ export type StoreProblem =
   /** A log with unread entries was deleted entirely, so no reader will get a gap for them. */
   | { readonly kind: 'dropped'; readonly writer: string; readonly count: number }
 
-/** See `FeedOptions`. A limit that is not given stays as it is saved. */
+/** See `FeedOptions`. A limit that is not given keeps its saved value. */
 export interface GivenLimits {
   /** The most bytes in the segments of all logs. */
   readonly bytesMax?: number | undefined
@@ -28,23 +28,23 @@ export interface GivenLimits {
 
 /** The origins under which a device writes (feeds.md 9.1). */
 export interface OwnOrigins {
-  /** Makes one from a random name. */
+  /** Derives an origin of this device from a random name. */
   make(name: string): string
   has(origin: string): boolean
 }
 
 /** The options of a store. The caller has checked them. */
 export interface StoreOptions extends GivenLimits {
-  /** Whether the files are in memory, and end with the store. */
+  /** Whether the files are kept only in memory, and are lost when the store closes. */
   readonly memory: boolean
-  /** How long entries may wait in memory. They are visible meanwhile. */
+  /** How long entries may stay buffered in memory before they are synced. They can be read meanwhile. */
   readonly syncMs: number
-  /** Called after logs() has changed: new entries are visible, or retention or damage took some. */
+  /** Called after logs() has changed: entries were added, deleted by retention, or found damaged. */
   readonly onChange: () => void
   readonly onProblem: (problem: StoreProblem) => void
-  /** The numbers of a log that all its readers have finished. */
+  /** Returns the entry numbers of a log that all its readers have finished. */
   readonly readOf: (log: LogSummary) => readonly Range[]
-  /** Default: any origin. */
+  /** Creates and recognizes the origins that this node may append to. Default: any origin. */
   readonly origins?: OwnOrigins | undefined
 }
 
@@ -55,9 +55,9 @@ export interface LogSummary {
   readonly origin: string
   /** The name of the node that wrote the latest entries. */
   readonly writer: string
-  /** Whether this folder wrote the entries. Damage can leave more than one own log. */
+  /** Whether the entries were appended here, and are not copies. Damage can leave more than one own log. */
   readonly isOwn: boolean
-  /** Thinned, ascending, and never empty. The last one ends at the tip. */
+  /** The epoch ranges in ascending order, possibly thinned out. Never empty, and the last one ends at the log's newest entry. */
   readonly epochRanges: readonly EpochRange[]
   /** The numbers that can be read, as far as is known. At most 33 ranges. */
   readonly ranges: readonly Range[]
@@ -70,15 +70,15 @@ export interface LogSummary {
 
 /** The result of reading a log from an entry number on. */
 export interface Excerpt {
-  /** The epoch range at that number, if it is known. It may end before its epoch does. */
+  /** The epoch range that contains the requested entry, if known. The range may end before its epoch does. */
   readonly epochRange: EpochRange | undefined
-  /** Without holes, and the first begins at that number. Empty if the log does not have the number, or no longer. */
+  /** Consecutive batches that start at the requested entry. Empty if the log does not have that entry. */
   readonly batches: readonly Batch[]
 }
 
 /** A small state that survives power cuts and damage. */
 export interface Journal {
-  /** The latest state that is whole. Undefined if there is none. */
+  /** The latest undamaged state. Undefined if there is none. */
   load(): Promise<Uint8Array | undefined>
   /** Resolves when this state, or a later one, is synced. Each call writes to the disk. Rejects with the error of the disk. */
   save(state: Uint8Array): Promise<void>
@@ -94,7 +94,7 @@ export interface Store {
   readonly time: number
   /** Whether the oldest own entries have to stay, because they are unread. */
   readonly isPinned: boolean
-  /** The same objects as long as their logs do not change. */
+  /** The summaries of all logs. A summary keeps its object identity until its log changes. */
   logs(): readonly LogSummary[]
   /**
    * Appends an own entry, whose bytes must not change until the promise settles. Concurrent calls share one write and one sync.
@@ -102,13 +102,13 @@ export interface Store {
    */
   append(entry: Entry): Promise<{ readonly epoch: string; readonly number: number }>
   /**
-   * Stores a copy. Call it for all batches at hand before you wait, so that they share one sync. A batch that is too large for
-   * `bytesMax` counts as deleted by retention. Rejects with the error of the disk.
+   * Stores a copy of another writer's batch. Call it for all available batches before awaiting, so that they share one sync. A batch that
+   * is too large for `bytesMax` counts as deleted by retention. Rejects with the error of the disk.
    */
   keep(origin: string, writer: string, batch: Batch): Promise<void>
-  /** Reads at least one entry, and more while they fit into `bytesMax` as they lie on the disk. Rejects with the error of the disk. */
+  /** Reads at least one entry, and more while their size on disk fits into `bytesMax`. Rejects with the error of the disk. */
   read(logId: string, from: number, bytesMax: number): Promise<Excerpt>
-  /** The epoch range at a number, also if it was thinned. It ends where the epoch ends in this log. Undefined if it is no longer known. */
+  /** The epoch range that contains an entry, even if thinned out, up to the epoch's end in this log. Undefined if no longer known. */
   epochRangeAt(logId: string, number: number): Promise<EpochRange | undefined>
   /** @param name lower-case letters, and not `clock`, `settings` or `tips`. The same name gives the same object. */
   journal(name: string): Journal

@@ -10,7 +10,7 @@ import {
 import type { LogSet, LogSetContext } from './log-set.ts'
 import type { Store } from './types.ts'
 
-/** Damage to one byte loses one record, so records are small. */
+/** Keeps records small, because a single damaged byte loses the whole record. */
 const RECORD_BYTES_MAX = 32 * 1_024
 
 type Id = Awaited<ReturnType<Store['append']>>
@@ -38,11 +38,11 @@ export class Intake {
   readonly #logSet: LogSet
   readonly #context: IntakeContext
   readonly #entries: Entry[] = []
-  /** One for each entry. */
+  /** The promise callbacks of the pending append() calls, in the same order as `#entries`. */
   readonly #appenders: Waiter<Id>[] = []
-  /** By origin, in round-robin order. */
+  /** The pending copies by origin. The origins are written in round-robin order. */
   readonly #copies = new Map<string, Copy[]>()
-  /** Undefined before the first append, and after a failed one. */
+  /** The epoch that new entries join. Undefined before the first append and after a failed one, so that a new epoch starts. */
   #epoch: Pick<Batch, 'epoch' | 'epochFirst' | 'parent'> | undefined
 
   constructor(logSet: LogSet, context: IntakeContext) {
@@ -100,7 +100,7 @@ export class Intake {
       for (const [index, { resolve }] of appenders.entries())
         resolve({ epoch, number: first + index })
     } catch (error) {
-      // The entries may have reached the disk, or a copy of it, so a new epoch keeps their ids from being reused.
+      // Start a new epoch so that these ids are not reused: despite the error, the entries may be on the disk, or on a copy of it.
       this.#epoch = undefined
       for (const { reject } of appenders) reject(error)
     }
@@ -120,7 +120,7 @@ export class Intake {
       await this.#logSet.add({ origin, writer, isOwn: false }, batches)
       for (const { resolve } of taken) resolve()
     } catch (error) {
-      // Later batches would begin a needless log behind the hole.
+      // Reject the queued batches too, because they would start a needless new log after the hole.
       for (const { reject } of [...taken, ...copies.splice(0)]) reject(error)
     }
     this.#copies.delete(origin)

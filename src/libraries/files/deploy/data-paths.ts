@@ -11,8 +11,9 @@ import type { FolderSnapshot } from './snapshot.ts'
 type Paths = Map<string, string>
 
 /**
- * @param warn gets the paths that only machines outside `expect` have as data.
- * @throws UsageError if there are too many, or they do not fit those of earlier releases.
+ * Computes the `data` and `notData` paths of a new release.
+ * @param warn called about paths that only machines outside `expect` report as data.
+ * @throws UsageError if there are too many paths, or they conflict with those of earlier releases.
  */
 export function dataOf(
   history: DeployHistory,
@@ -58,7 +59,7 @@ function byName(paths: readonly string[] = []): Paths {
   return new Map(paths.map((path) => [path.replace(/\/$/, ''), path]))
 }
 
-/** No version replaces a file at a data path, so a machine that invents one could keep code from being updated. */
+/** Tests whether the version ships files at a path. Updates skip data paths, so a false claim to such a path could block new code. */
 function shippedBy({ manifest }: FolderSnapshot): (path: [string, string]) => boolean {
   const { files, links } = decodeManifest(manifest)
   return ([top]) => [...files, ...links].some(({ name }) => `${name}/`.startsWith(`${top}/`))

@@ -1,4 +1,4 @@
-// What the machines of a group have of an application before a deploy: its series, its versions and its data paths.
+// Collects what a group's machines report about an application before a deploy: its series, its versions and its data paths.
 
 import { groupOfOffer, type OfferValue } from '../../../../protocol/files/files.ts'
 import type { KeptVersion, MachineValue } from '../../../../protocol/files/machine-status.ts'
@@ -14,7 +14,7 @@ import { isCalled } from './rollout-table.ts'
 /** The deployed versions of one application, as peers report them now. */
 export class DeployHistory {
   readonly name: string
-  /** The keys of its offers. The key that most peers follow comes first. */
+  /** The keys of the application's offers. The key that most peers follow comes first. */
   readonly keys: readonly string[]
   /** Whether the user has named the machines in `expect`. */
   readonly hasNamedMachines: boolean
@@ -23,7 +23,7 @@ export class DeployHistory {
   readonly #offered: readonly OfferValue[]
   readonly #hub: FilesHub
   readonly #machines: readonly MachineRecord[]
-  /** The machines whose reports are trusted. None if the device list is enforced, because the publisher would sign their claims. */
+  /** The machines whose reports are trusted. Empty with an enforced device list, or the publisher would sign unverified claims. */
   readonly #trusted: readonly MachineRecord[]
   /** The machines whose data paths are trusted. This includes those named in `expect`. */
   readonly #trustedForData: readonly MachineRecord[]
@@ -48,7 +48,7 @@ export class DeployHistory {
     this.claims = this.#machines.flatMap((one) =>
       isTrusted(one) ? [] : { machine: one.peer.name, paths: one.value.data ?? [] },
     )
-    // Machines with an earlier Lyre only offer, and cannot change their series. Others can, so they count less.
+    // Vote for a key. Machines with an earlier Lyre only offer and cannot change their series, so they get a full vote and others half.
     const votes = new Map<string, number>()
     for (const { key } of offered) votes.set(key, (votes.get(key) ?? 0) + 1)
     for (const { offerKey: key } of this.#machines) votes.set(key, (votes.get(key) ?? 0) - 0.5)
@@ -81,7 +81,7 @@ export class DeployHistory {
     return [...this.#offered, ...kept]
   }
 
-  /** All paths that are data somewhere. */
+  /** The paths that any offered release or trusted machine lists as data. */
   get data(): string[] {
     return [
       ...this.#offered.flatMap(({ release }) => release?.data ?? []),
@@ -93,7 +93,7 @@ export class DeployHistory {
   get notData(): readonly string[] {
     const taken = this.#offered.filter(({ release }) => release?.stage === 'open')
     const { at = 0, release } = latestOf(taken) ?? {}
-    // A later release may have named a path again, although it has not reached all machines.
+    // Leave out the paths that a later release has made data again, even if that release has not reached all machines.
     const again = [
       ...this.#offered.flatMap((one) => (one.at > at && one.release?.data) || []),
       ...this.#trusted.flatMap(({ value }) => ((value.current?.at ?? 0) > at && value.data) || []),

@@ -32,11 +32,11 @@ const POLL_MS = 100
 /** What to deploy. */
 export interface DeployOrder extends DeployOptions {
   readonly group: string
-  /** Undefined: the previous version. */
+  /** The folder to deploy. Undefined for a rollback to the previous version. */
   readonly folder: string | undefined
 }
 
-/** As deploy() and deployBack(), with the files on `store`. */
+/** Implements deploy() and deployBack() on the given `store`. */
 export async function runDeploy(
   store: FileStore,
   lyre: Lyre,

@@ -23,8 +23,8 @@ const TRIAL_MS = 60_000
 /** How long to wait while no machine makes progress. */
 export const WAIT_MS = 600_000
 /**
- * How long to wait for machines to read their disks and answer an offer. Other group members never answer. A slower machine still gets its
- * turn, or takes the version from its peers.
+ * How long to wait for machines to read their disks and answer an offer. Limited, because members that are not machines never answer. A
+ * slower machine still gets its turn, or takes the version from its peers.
  */
 const DISK_MS = 2_000
 /** Changes that come within this time are handled together. */
@@ -34,7 +34,7 @@ const STEP_MS = 50
 export interface Content extends Pick<Holding, 'key' | 'manifest' | 'release'> {
   readonly group: string
   readonly value: OfferValue & { readonly release: Release }
-  /** Undefined if only the machines have the files. */
+  /** Reads a piece. Undefined in a rollback, where only the machines have the files. */
   readonly read: Holding['read'] | undefined
 }
 
@@ -60,11 +60,11 @@ export class Deployment {
   #changedAt = 0
   /** Tracks the wait until all members have received the offer in its current stage. */
   #search: Search | undefined
-  /** When the first search of this stage ended. No machine can make progress before, so that time does not count for `waitMs`. */
+  /** When the first wait for members in this stage ended. `waitMs` counts from then, because no machine can make progress earlier. */
   #searchedAt = Number.POSITIVE_INFINITY
   /** Why the rollout cannot continue, if the cause is not the failure of a machine. */
   #obstacle: string | undefined
-  /** Why a machine has failed. The release has only the beginning of this text. */
+  /** Why a machine has failed, in full. The announced release carries only a truncated copy. */
   #failure: string | undefined
   #end = (_error: unknown): void => {}
 
@@ -194,7 +194,7 @@ export class Deployment {
       ? await awaitAnswers(lyre, groupOfChannel(FILES_CHANNEL), signal)
       : members
     if (members === undefined || fetchers === undefined) return
-    // A member that has nothing to do with files, such as `lyre watch`, is no machine of the fleet.
+    // Ignore silent members that are not in the files channel, such as `lyre watch`, because they are not part of the fleet.
     const missing = members.missing.filter(({ uuid }) =>
       fetchers.missing.some((peer) => peer.uuid === uuid),
     )
@@ -240,7 +240,7 @@ export class Deployment {
     }
     this.#obstacle ??= this.#refusal()
     let release = this.#release
-    // A machine without support for staged rollouts may still report a failure from an earlier deploy of the same files.
+    // Before the stage `open`, ignore failures of unstaged machines, which may stem from an earlier deploy of the same files.
     const failed = rolloutTable.machines.find(
       ({ peer, state, isStaged }) =>
         state === 'failed' &&
@@ -322,7 +322,7 @@ export class Deployment {
     return new RolloutError([start, ...parts.filter(Boolean)].join('; '), rollout)
   }
 
-  /** A file that did not fit in memory may have changed. That ends the rollout, unless a machine has the whole version. */
+  /** Ends the rollout if a piece has changed on the disk or is unreadable, unless a connected machine has the whole version. */
   async #watchRead(reading: Promise<Uint8Array | undefined>): Promise<Uint8Array | undefined> {
     const content = await reading.catch(() => undefined)
     if (

@@ -18,9 +18,9 @@ import type { ReadProgress } from '../source-reader.ts'
 
 /** How a version reaches the machines. */
 export interface RolloutOptions {
-  /** The name of the offer. Default: that of the folder; for deployBack(), the only one that the machines have. */
+  /** The name of the offer. Default: the folder's name; for deployBack(), the name of the only application on the machines. */
   readonly name?: string | undefined
-  /** How long the `check` of each machine has to succeed. Default: 30,000. */
+  /** How long the `check` of each machine must keep succeeding, in milliseconds. Default: 30,000. */
   readonly probationMs?: number | undefined
   /** How many machines update at once, after the first one has passed. Default: 5. */
   readonly batch?: number | undefined
@@ -79,7 +79,7 @@ export const DEPLOY_OPTIONS: OptionNames<DeployOptions> = {
 export interface RolloutMachine {
   /** The most recent node that ran on the machine. */
   readonly peer: Peer
-  /** False after that node has exited. The other fields are then its last ones. */
+  /** False after the machine's node has exited. The other fields then keep their last values. */
   readonly isHere: boolean
   readonly state: MachineState
   /** The id of the last version that has passed its trial there. */
@@ -88,7 +88,7 @@ export interface RolloutMachine {
   readonly progress: number
   /** Why it has failed, refuses or cannot go on. The text comes from the peer. */
   readonly reason: string | undefined
-  /** False if it runs an earlier Lyre, or fetches without `--atomic`. It then gets the version in the last stage. */
+  /** Whether it takes part in the staged rollout. With an earlier Lyre or without `--atomic`, it gets the version in the last stage. */
   readonly isStaged: boolean
   /** Whether it has a `check`. Without one, a version has no probation there. */
   readonly hasCheck: boolean
@@ -103,7 +103,7 @@ export interface Rollout {
   readonly bytes: number
   /** The data paths, each with the name of the folder in front. */
   readonly data: readonly string[]
-  /** `staged`: machines wait for their turn. `open`: each may take the version, also later. `stopped`: none takes it any more. */
+  /** `staged`: machines wait for their turn. `open`: any machine may take the version, now or later. `stopped`: no machine may. */
   readonly stage: Stage
   /** Sorted by name. */
   readonly machines: readonly RolloutMachine[]

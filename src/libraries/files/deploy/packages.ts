@@ -1,4 +1,4 @@
-// Adds the packages of a project to the listing of one of its folders.
+// Adds a project's npm dependencies to the file listing of a folder that is deployed.
 
 import ignore from 'ignore'
 import { foldersOf, parentOf } from '../../../../protocol/files/file-names.ts'
@@ -8,20 +8,20 @@ import type { FileStore } from '../file-store.ts'
 import { type Listing, type SourceEntry, SourceTree } from '../source-tree.ts'
 import { namesPackages, type Package, readProject } from './project-dependencies.ts'
 
-/** node-gyp leaves a link to Python in `node_gyp_bins`. */
+/** Patterns left out of each package. `node_gyp_bins` is listed because node-gyp leaves a link to Python there. */
 const NO_PART_OF_A_PACKAGE = ['/node_modules', '.git', '.npmrc', 'node_gyp_bins']
-/** Only about 140 of Lyre's thousands of files are needed at run time. A Pi would write each of the others twice per version. */
+/** Leaves out all of Lyre except the 140 or so files needed at run time. A Pi would write thousands more, twice per version. */
 const NO_PART_OF_LYRE = ['/*', '!/package.json', '!/LICENSE', '!/dist', '*.ts', '*.mts', '*.map']
 /**
- * Matches the `exclude` patterns that apply to packages. Others apply only to the application, because `test/` or `*.md` may break a
- * package.
+ * Matches the `exclude` patterns that apply to packages. All other patterns apply only to the application, because excluding `test/` or
+ * `*.md` could break a package.
  */
 const PACKAGE_PATTERN = /^\/?node_modules\/[^*]/
 
 /** The paths of the packages within a version. */
 interface Layout {
   readonly places: Map<Package, string>
-  /** From the name of each link to that of its target. */
+  /** Maps the path of each symlink to the path of its target. */
   readonly links: Map<string, string>
 }
 
@@ -38,9 +38,9 @@ interface PackingOptions {
 }
 
 /**
- * The entries of an installed application. Its service runs as another user, and the same files have to be the same version from each
- * computer, so modes are normalized to 755 and 644.
- * @param listing of `folder`.
+ * Returns the listing with the project's packages added. Modes are normalized to 755 and 644, because the service runs as another user, and
+ * the same files must give the same version id on every computer.
+ * @param listing the entries of `options.folder`.
  * @throws UsageError if a package is not installed, or there are too many files; the signal's reason.
  */
 export async function withPackages(
@@ -64,7 +64,7 @@ async function addPackages(
   const top = store.nameOf(folder)
   if (listing.get(top)?.kind !== 'folder') return listing
   const real = await store.resolve(folder)
-  // Tools keep their caches in folders such as node_modules/.cache.
+  // Whether the folder has its own packages. Dot folders are ignored, because tools keep caches such as node_modules/.cache.
   const hasOwn = [...listing.keys()].some((name) => /^[^/]+\/node_modules\/[^.]/.test(name))
   if (hasOwn && !(await namesPackages(store, real))) return listing
   const project = await readProject(store, real)
@@ -99,8 +99,8 @@ async function addPackages(
 }
 
 /**
- * Gives each package one path, so that its module is loaded once. It is hoisted to the top if the name is free there and not shadowed,
- * and otherwise nested in the first package that needs it. Other dependents that would not find it get a symlink.
+ * Gives each package one path, so that its module is loaded once. A package is hoisted to the top if its name is free there and not
+ * shadowed, and otherwise nested in its first dependent. Other dependents that would not find it get a symlink.
  */
 function layOut(project: Package, top: string): Layout {
   const places = new Map<Package, string>()
@@ -122,12 +122,12 @@ function layOut(project: Package, top: string): Layout {
     }
   }
   serve(project, top)
-  // The loop also visits the packages that it adds, each after the packages that it is nested in.
+  // `places` grows during the loop, so each package is visited after the packages that it is nested in.
   for (const [user, place] of places) serve(user, place)
   return { places, links }
 }
 
-/** The entries of a package, relative to its folder. For a package that is only symlinked, those that npm would publish. */
+/** Lists a package's entries, relative to its folder. For a linked package, lists only those that npm would publish. */
 async function entriesOf(
   store: FileStore,
   { folder, fields: { name: title, files, main, bin } }: Package,
@@ -146,7 +146,7 @@ async function entriesOf(
   return entries.filter(({ name }) => published.ignores(name))
 }
 
-/** The links of `node_modules/.bin`, for the packages that the project names. */
+/** The symlinks in `node_modules/.bin` for the project's direct dependencies. */
 function commandsOf(project: Package, places: Layout['places'], top: string): [string, string][] {
   return [...project.dependencies].flatMap(([name, one]) => {
     const { bin } = one.fields
@@ -158,7 +158,7 @@ function commandsOf(project: Package, places: Layout['places'], top: string): [s
   })
 }
 
-/** The relative target of a link. Both names lie below the same `node_modules` at the top. */
+/** The relative path from a symlink to its target. Both must be inside the top-level `node_modules`. */
 function wayFrom(link: string, target: string): string {
   return '../'.repeat(link.split('/').length - 3) + target.split('/').slice(2).join('/')
 }

@@ -14,11 +14,12 @@ export interface Package {
   readonly fields: Readonly<Record<string, unknown>>
   /** Keyed by import name. */
   readonly dependencies: Map<string, Package>
-  /** Whether a name of this package resolves to a different package from the project's folder. */
+  /** Whether importing this package's name from the project's folder would resolve to a different package. */
   isShadowed?: boolean
 }
 
 /**
+ * Finds the project that contains a folder, and resolves its dependencies.
  * @param folder a real path, with symlinks resolved.
  * @returns undefined if there is no package.json. @throws UsageError if one is damaged, or a package is not installed.
  */
@@ -26,7 +27,7 @@ export async function readProject(store: FileStore, folder: string): Promise<Pac
   let project: Package | undefined
   for (const one of upFrom(store, folder)) {
     project = await readPackage(store, one)
-    // A build often writes a package.json that has only the "type".
+    // Skip the folder's own package.json if it has no dependencies, because a build often writes one with only "type".
     if (project !== undefined && (one !== folder || needsOf(project).size > 0)) break
   }
   if (project !== undefined) await addDependencies(store, project)
@@ -67,7 +68,7 @@ async function addDependencies(store: FileStore, project: Package): Promise<void
   }
 }
 
-/** `offered`: an optional peer, which may be installed only for development. It counts if another package brings it along. */
+/** A package's dependencies. `offered` is an optional peer, perhaps a dev install, so it ships only if another package needs it. */
 function needsOf({ fields }: Package): Map<string, 'required' | 'optional' | 'offered'> {
   const { peerDependenciesMeta } = fields
   const namesIn = (field: string): string[] =>

@@ -27,19 +27,19 @@ export interface RolloutTableSubject {
 }
 
 interface Row extends RolloutMachine {
-  /** Counts the machines in the order in which they were found. */
+  /** The machine's sequence number, in order of discovery. */
   readonly number: number
-  /** Whether it has answered this release. */
+  /** Whether the machine has reported its status for this release. */
   readonly hasAnswered: boolean
-  /** The stage that it has stored. */
+  /** The rollout stage that the machine has saved to its disk. */
   readonly stage: Stage | undefined
-  /** How thoroughly it tests a version: 1 point for a trial, and 2 for a health check. */
+  /** How thoroughly the machine tests a version: the sum of 1 for a trial and 2 for a health check. */
   readonly testStrength: number
-  /** Whether it has the files as its previous version. */
+  /** Whether the machine already has the deployed files, as its previous version. */
   readonly hasFiles: boolean
   /** `given`: the rollout has let it update. `free`: it already ran the version, so its success proves nothing. */
   turn: 'given' | 'free' | undefined
-  /** How many machines were known when it got its turn, or else when it was found. None of those can be this machine restarted. */
+  /** The machine count when this one got its turn, or else was found. Only a later `number` can be this machine after a restart. */
   countAtTurn: number
 }
 
@@ -48,7 +48,7 @@ export class RolloutTable {
   readonly #subject: RolloutTableSubject
   /** Keyed by name, address and folder, because those survive a restart of the machine. */
   readonly #rows = new RecentMap<string, Row>(MACHINES_MAX)
-  /** The names and addresses that those machines have had. */
+  /** Each name and address that a machine in `#rows` has had, so that it is not also listed in `#others`. */
   readonly #places = new RecentMap<string, true>(MACHINES_MAX)
   /** The machines that do not support staged rollouts. */
   #others: RolloutMachine[] = []
@@ -79,7 +79,7 @@ export class RolloutTable {
     )
   }
 
-  /** Whether a machine has passed, or ran the version before. */
+  /** Whether any machine has passed its trial of the version, or was already running it. */
   get hasPassed(): boolean {
     return this.#eligible.some(({ state }) => state === 'done')
   }
@@ -94,7 +94,7 @@ export class RolloutTable {
     return !this.#awaitsTrusted || this.#subject.isTrusted?.(peer) === true
   }
 
-  /** Whether all machines that run the version, and are here, would remember this stage after a power cut. */
+  /** Whether all connected machines that run the version have saved this stage to their disks. */
   hasStored(stage: Stage): boolean {
     return this.#all.every((row) => !row.isHere || row.state !== 'done' || row.stage === stage)
   }
@@ -103,7 +103,7 @@ export class RolloutTable {
   update(all: readonly MachineRecord[], fleet: readonly FleetMember[]): void {
     const { id, mark, name } = this.#subject
     const members = new Map(fleet.map((member) => [member.peer.uuid, member]))
-    // A node may have a second folder of that name, from a series that it no longer follows.
+    // Prefer a node's record that answers this release: it may have a second folder of that name, from a series it no longer follows.
     const answered = new Set(
       all.flatMap(({ peer, value }) => (value.answer?.mark === mark ? peer.uuid : [])),
     )
@@ -159,7 +159,7 @@ export class RolloutTable {
     const isProven = this.#all.some(
       (row) => row.turn === 'given' && row.state === 'done' && row.testStrength >= needed,
     )
-    // A machine with the files can serve the others, and one with a check finds more faults.
+    // Prefer a machine that has the files, because it can serve the others, and then one with stronger tests, which find more faults.
     const rankOf = (row: Row): number => 4 * Number(row.hasFiles) + row.testStrength
     waiting.sort((one, other) => rankOf(other) - rankOf(one) || byName(one, other))
     for (const row of waiting.slice(0, isProven ? this.#subject.batch : 1)) {
@@ -168,7 +168,7 @@ export class RolloutTable {
     }
   }
 
-  /** Merges the rows of a machine that came back with another address or name. Only one that had its turn can be past `waiting`. */
+  /** Merges the rows of a machine that came back with a new address or name, recognized by its name or by progress without a turn. */
   #mergeReturned(): void {
     for (const [place, gone] of [...this.#rows]) {
       if (gone.isHere || !isOpen(gone.state)) continue
@@ -207,7 +207,7 @@ export class RolloutTable {
       : this.#all
   }
 
-  /** A machine that leaves in its turn stays busy, because the version may have taken it down. */
+  /** The machines whose turn is not over. One that disconnects in its turn stays busy, because the version may have crashed it. */
   get #busy(): Row[] {
     return this.#eligible.filter(
       ({ turn, state, isHere }) =>

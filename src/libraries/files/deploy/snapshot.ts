@@ -11,7 +11,7 @@ import { type Listing, SourceTree } from '../source-tree.ts'
 import type { DeployOptions } from './options.ts'
 import { isAboutPackages, withPackages } from './packages.ts'
 
-/** This much is cached in memory, so that a build may begin during the rollout. The rest is read again, and verified. */
+/** How much of the files is cached in memory, so that a rebuild during the rollout does no harm. The rest is reread and verified. */
 const KEPT_BYTES_MAX = 268_435_456
 const JOURNAL = /-(?:wal|shm|journal)$/
 
@@ -21,12 +21,13 @@ export interface FolderSnapshot extends Pick<Snapshot, 'manifest' | 'version' | 
   /** The data paths, in the form that a release uses. */
   readonly data: readonly string[]
   readonly notData: readonly string[]
-  /** Patterns of `exclude` that may not do what their user meant. */
+  /** Warnings about `exclude` patterns that may not match what the user meant. */
   readonly patternWarnings: readonly string[]
 }
 
 /**
- * @param sources does not hash a file again that an earlier snapshot has read.
+ * Reads and hashes a folder.
+ * @param sources caches hashes, so that a file from an earlier snapshot is not hashed again.
  * @throws UsageError if the folder changes meanwhile, or has entries that cannot be sent; the signal's reason.
  */
 export async function takeSnapshot(
@@ -85,7 +86,7 @@ export async function takeSnapshot(
   }
 }
 
-/** @throws UsageError if the application would not work with what arrives. */
+/** @throws UsageError if entries cannot be sent, or a SQLite database still has its journal files. */
 export function refuseIncomplete(
   folder: string,
   { files, leftOut }: Pick<Manifest, 'files' | 'leftOut'>,
@@ -114,7 +115,7 @@ function firstDifference(former: Listing, later: Listing): string | undefined {
   return [...former.keys(), ...later.keys()].find(differs)
 }
 
-/** In `app`, each of `data`, `./data` and `app/data` becomes `app/data/`. What does not exist yet is a file if its name has a dot. */
+/** Normalizes a data path: in `app`, `data`, `./data` and `app/data` become `app/data/`. A missing path with a dot counts as a file. */
 async function dataPathOf(store: FileStore, folder: string, typed: string): Promise<string> {
   const top = { name: store.nameOf(folder), typed: folder, path: await store.resolve(folder) }
   const portable = typed.replaceAll(store.disk.path.sep, '/')

@@ -10,7 +10,7 @@ import { refuseIncomplete } from './snapshot.ts'
 
 /** A file, folder or link of a version. */
 export type VersionEntry = {
-  /** Its path in the version, with `/`, and without the name of the folder in front. */
+  /** The entry's path within the version, separated by `/`, without the name of the top folder. */
   readonly name: string
 } & (
   | {
@@ -26,7 +26,7 @@ export type VersionEntry = {
   | { readonly kind: 'link'; readonly target: string; readonly modifiedAt: number }
 )
 
-/** As listVersion(), with the files on `store`. */
+/** Implements listVersion() on the given `store`. */
 export async function listContents(
   store: FileStore,
   folder: string,
@@ -47,8 +47,8 @@ export async function listContents(
 }
 
 /**
- * The entries as a machine has them after an installation. Dates are part of the version id, so only those that survive the transfer
- * are kept: the dates of files, in whole seconds.
+ * Lists the entries as they will be on a machine after an installation. Dates are part of the version id, so only the dates that survive
+ * the transfer are kept: those of files, in whole seconds.
  * @throws as listVersion()
  */
 export async function listInstalled(

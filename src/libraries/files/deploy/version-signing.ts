@@ -11,7 +11,7 @@ import { Sources } from '../source-reader.ts'
 import type { DeployOptions } from './options.ts'
 import { listInstalled } from './version-listing.ts'
 
-/** What to sign of a folder. */
+/** The options of signVersion(). */
 export type SignVersionOptions = Pick<DeployOptions, 'name' | 'exclude' | 'signal'>
 
 /** The names of all options. */
@@ -21,7 +21,7 @@ export const SIGN_OPTIONS: OptionNames<SignVersionOptions> = {
   signal: true,
 }
 
-/** As signVersion(), with the files on `store`. */
+/** Implements signVersion() on the given `store`. */
 export async function signFolder(
   store: FileStore,
   lyre: Lyre,
@@ -43,7 +43,7 @@ export async function signFolder(
     await scope.started('signVersion() needs a node that runs')
     await awaitAnswers(lyre, group, signal)
     signal.throwIfAborted()
-    // The signed time has to be later than all versions that the machines have run, and earlier than the next deploy.
+    // Sign a time just after all versions that the machines have run, so that the next deploy is still later.
     const ats = hub.machines
       .list()
       .flatMap(({ value: { floor } }) =>

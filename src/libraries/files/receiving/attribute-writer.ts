@@ -20,9 +20,9 @@ export interface DiskTraits {
 /** Attributes to set. Those that are undefined stay as they are. */
 export type DesiredAttributes = { readonly [Key in keyof Attributes]?: number | undefined }
 
-/** The modes and dates in one folder. */
+/** Sets the modes and dates of the entries in one folder. */
 export class AttributeWriter {
-  /** Windows has only a flag for read-only files, which would block their updates. */
+  /** False on Windows, where modes are not set: it has only a read-only flag, which would block later updates of a file. */
   readonly hasModes: boolean
   readonly #store: FileStore
   readonly #folder: string
@@ -36,7 +36,7 @@ export class AttributeWriter {
     this.#probe = `.lyre-${seriesPrefixOf(series)}.probe`
   }
 
-  /** The first call writes a file into the folder, and removes it again. */
+  /** Detects what the file system supports. The first call writes a probe file into the folder, and removes it again. */
   traits(): Promise<DiskTraits> {
     this.#traits ??= this.#examine().catch((error: unknown) => {
       this.#traits = undefined
@@ -45,12 +45,12 @@ export class AttributeWriter {
     return this.#traits
   }
 
-  /** The mode that an entry gets if nothing chooses one. */
+  /** The default mode of a new entry of this kind. */
   async newModeOf(kind: string): Promise<number> {
     return (await this.traits()).newMode & (kind === 'folder' ? 0o777 : 0o666)
   }
 
-  /** The wanted attributes in which the entry differs. @returns undefined if all of them match. */
+  /** The desired attributes that the entry does not have yet. @returns undefined if all of them match. */
   lacking(entry: StoreEntry, desired: DesiredAttributes): DesiredAttributes | undefined {
     const mode = this.hasModes && desired.mode !== entry.mode ? desired.mode : undefined
     const modifiedAt = desired.modifiedAt === entry.modifiedAt ? undefined : desired.modifiedAt
@@ -80,7 +80,7 @@ export class AttributeWriter {
     await isAccepted(this.#store.disk.lutimes?.(path, seconds, seconds))
   }
 
-  /** @throws the error, unless the disk refuses this attribute for all files. */
+  /** @throws the given error, unless the file system does not support this attribute at all. */
   async throwUnlessUnsupported(error: unknown, trait: 'keepsModes' | 'keepsDates'): Promise<void> {
     if (!REFUSALS.includes(codeOf(error)) || (await this.traits())[trait]) throw error
   }
@@ -114,7 +114,7 @@ async function isAccepted(call: Promise<void> | undefined): Promise<boolean> {
   }
 }
 
-/** Adds a tiny offset, because systems truncate fractional seconds, and the nearest float can be just below the millisecond. */
+/** Converts to seconds for utimes(). Adds a tiny offset, because systems truncate, and the nearest float can be just too low. */
 export function secondsOf(ms: number): number {
   return (ms % 1_000 === 0 ? ms : ms + 0.0002) / 1_000
 }

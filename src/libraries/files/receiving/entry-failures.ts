@@ -24,7 +24,7 @@ const REASONS: ReadonlyMap<string, string> = new Map([
 /** The failure reason when an untracked or modified entry occupies the path. */
 export const IN_THE_WAY = 'something else is in the way'
 
-/** Retries an operation while the disk is full. It throws the disk-full error only when the fetch is over. */
+/** Retries an operation while the disk is full. It throws the disk-full error only if the fetch is aborted. */
 export type RetryWhileFull = (act: () => Promise<unknown>) => Promise<void>
 
 /** Whether an error means that the disk or the quota is full. */
@@ -32,7 +32,7 @@ export function isFull(error: unknown): boolean {
   return codeOf(error) === 'ENOSPC' || codeOf(error) === 'EDQUOT'
 }
 
-/** Whether an error is about one entry, and not the end of the whole fetch. */
+/** Whether an error affects only one entry, so that the rest of the fetch can continue. */
 export function concernsEntry(error: unknown): boolean {
   return (
     error instanceof UsageError ||
@@ -54,12 +54,12 @@ export class Failures {
     return this.#reasons.size === 0
   }
 
-  /** Whether an entry has failed, or a folder above it. */
+  /** Whether an entry or one of its parent folders has failed. */
   has(name: string): boolean {
     return !this.isEmpty && isWithin(name, this.#reasons)
   }
 
-  /** @param why a reason, or an error. The first one counts. */
+  /** Marks an entry as failed. @param why a reason or an error. Only the first one for each entry is kept. */
   add(name: string, why: unknown): void {
     if (this.#reasons.has(name)) return
     if (typeof why !== 'string') this.#firstError ??= why
@@ -77,7 +77,7 @@ export class Failures {
     }
   }
 
-  /** @param names all that are on offer. @throws IncompleteFetchError unless nothing has failed. */
+  /** @param names all entries of the offer. @throws IncompleteFetchError if any entry has failed. */
   check(folder: string, names: Iterable<string>): void {
     if (this.isEmpty) return
     const entries = [...this.#reasons].map(([name, reason]) => ({ name, reason }))
@@ -91,7 +91,7 @@ export class Failures {
   }
 }
 
-/** The error of a fetch that has written nothing, because entries of the user have these names. */
+/** Creates the error for a fetch that wrote nothing, because the user's own entries occupy these names. */
 export function inTheWay(folder: string, names: readonly string[]): IncompleteFetchError {
   const entries = [...names].sort().map((name) => ({ name, reason: IN_THE_WAY }))
   const list = listOf(entries, ({ name }) => name)
@@ -106,7 +106,7 @@ function listOf(entries: readonly FailedEntry[], format: (entry: FailedEntry) =>
   return entries.slice(0, NAMES_MAX).map(format).join(', ') + more
 }
 
-/** Omits the system's message, because it contains a local path, and reasons are also sent to the publisher. */
+/** Describes an error without the system's message, which contains a local path, because reasons are also sent to the publisher. */
 function reasonOf(error: unknown): string {
   if (error instanceof UsageError) return error.message
   const code = String(codeOf(error))

@@ -10,14 +10,14 @@ import type { EntryState } from './write-record.ts'
 export interface FetchContext {
   readonly store: FileStore
   readonly inspector: FolderInspector
-  /** The folder of an earlier version, from which content and the modes of the user come. */
+  /** The folder of an earlier version, whose content and user-set modes are reused. */
   readonly like: FolderInspector | undefined
   readonly attributes: AttributeWriter
   readonly failures: Failures
   readonly overwrite: boolean
 }
 
-/** The mode that the user has chosen for an entry, here or in the earlier version. @param entry what is at its path here. */
+/** The mode that the user has set for an entry, in this folder or the earlier version. @param entry what is now at its path. */
 export async function userModeOf(
   { inspector, like, attributes }: FetchContext,
   { name, kind }: Pick<EntryState, 'name' | 'kind'>,

@@ -27,7 +27,7 @@ const UNSYNCED_BYTES_MAX = 33_554_432
 const LISTED_MIN = 4
 /** With at least this many small files, a bulk writer saves more time than it takes to start. */
 const BULK_FILES_MIN = 500
-/** A bulk writer copies the content, which costs more than it saves for larger files. */
+/** The largest file for the bulk writer. It copies the content, which for larger files costs more than it saves. */
 const BULK_BYTES_MAX = 65_536
 const READABLE = 0o400
 /** The errors of symlink() if the disk has no symlinks, or a Windows user lacks the privilege. */
@@ -69,7 +69,7 @@ export class FilePlacer {
     this.#tempFiles = tempFiles
   }
 
-  /** Prepares for the files that have to be written. Their folder has to exist. */
+  /** Starts a bulk writer if many small files are missing. The target folder has to exist. */
   begin(missing: readonly EntryState[]): void {
     const { store, inspector } = this.#context
     if (missing.filter(isSmall).length < BULK_FILES_MIN) return
@@ -126,7 +126,7 @@ export class FilePlacer {
     else {
       await this.#earlySync
       if (this.#context.failures.has(wanted.name)) return
-      // The mode forbids reading, so a later fsync could not open the file.
+      // Fsync now through an open handle, because the final mode forbids reading, so a later fsync could not open the file.
       await closeAfter(store.disk.open(tempPath, 'r+'), async (opened) => {
         await attributes.set(tempPath, { ...desired, mode })
         await opened.sync()
@@ -136,7 +136,7 @@ export class FilePlacer {
     this.#renameLater(file)
   }
 
-  /** Writes the temporary file of a small file and adds it, in one step. @returns false if it needs the usual steps. */
+  /** Writes a small file with the bulk writer, and queues its rename. @returns false if it has to be written the normal way. */
   async addWhole(file: WantedFile, content: Uint8Array): Promise<boolean> {
     const { index, wanted, found } = file
     const writer = this.#writer && isSmall(wanted) ? await this.#writer : undefined
@@ -199,7 +199,7 @@ export class FilePlacer {
   #renameLater(file: WantedFile): void {
     if (this.#waiting.push(file) > 1) return
     this.#work = this.#work.then(() => this.#renameWaiting()).then(() => this.#pause())
-    // The error comes out of settled().
+    // Avoid an unhandled rejection. settled() rethrows the error.
     this.#work.catch(() => undefined)
   }
 
@@ -213,7 +213,7 @@ export class FilePlacer {
     cancel()
   }
 
-  /** @returns false if the files have failed. */
+  /** Fsyncs temporary files. @returns false if that failed, which marks all of them as failed. */
   async #sync(files: readonly WantedFile[]): Promise<boolean> {
     const { store, failures } = this.#context
     const tempFiles = files.map(({ wanted }) => this.#tempFiles.pathOf(wanted.name))
@@ -221,7 +221,7 @@ export class FilePlacer {
       await store.syncAll(tempFiles)
       return true
     } catch (error) {
-      // A second sync would report no error, although the content may be lost.
+      // Fail the files instead of retrying, because a second fsync would report no error although the content may be lost.
       for (const { wanted } of files) failures.add(wanted.name, error)
       await forEachAtOnce(tempFiles, (tempPath) => store.remove(tempPath).catch(() => undefined))
       return false
@@ -231,7 +231,7 @@ export class FilePlacer {
   async #renameWaiting(): Promise<void> {
     const files = this.#waiting
     this.#waiting = []
-    // The background fsync may be the only one that reports a write error for these files.
+    // Wait for the background fsync, because it may be the only one that reports a write error for these files.
     await this.#earlySync
     if (!(await this.#sync(files))) return
     const folders = new Map<string, WantedFile[]>()
@@ -274,7 +274,7 @@ export class FilePlacer {
     })
   }
 
-  /** The user, or another program that fetches the same, may have taken the name since the fetch began. */
+  /** Renames a file into place. Rechecks its path unless `isFree`, because the user or another fetch may have taken it meanwhile. */
   async #rename({ index, wanted, found }: WantedFile, isFree = false): Promise<void> {
     const { store, inspector, attributes, overwrite } = this.#context
     const tempPath = this.#tempFiles.pathOf(wanted.name)

@@ -9,7 +9,7 @@ import { foldedName, isTempName } from './name-checks.ts'
 import { contentOf, type EntryState, type RecordMemory, WriteRecord } from './write-record.ts'
 
 const HASH_BYTES = 32
-/** The folder itself and its parent. No other name has such a part. */
+/** The names of the folder itself and its parent, which pathOf() must normalize. No other name contains `.` or `..` segments. */
 const OWN_FOLDERS = ['', '.', '..']
 
 /** What is at the path of an offered entry. `same`: it has the offered content. `replaceable`: nothing is lost if it is replaced. */
@@ -19,28 +19,28 @@ export type Finding =
 
 /** The options of compare(). */
 export interface CompareOptions {
-  /** Whether a file may be replaced, and a link by a link, although they are the user's. */
+  /** Whether the user's own entries may be replaced: a file by a file or link, and a link by a link. */
   readonly overwrite?: boolean
   /** Called with the size of each piece that was read. It may throw to end the reading. */
   readonly onRead?: (bytes: number) => void
 }
 
-/** One folder, as the fetches of one offer see it. Names are relative to it. */
+/** Compares a folder with the write record of one offer. Entry names are relative to the folder. */
 export class FolderInspector {
   readonly record: WriteRecord
   readonly #store: FileStore
   readonly #folder: string
-  /** What the paths of all entries begin with. */
+  /** The folder's path with a trailing separator, as the prefix of all entry paths. */
   readonly #start: string
   readonly #series: SeriesId
-  /** Whether a name is a folder, and so are all above it. */
+  /** Caches isFolder() by name. */
   readonly #folders = new Map<string, Promise<boolean>>()
   /** Caches the content hashes of large files, because they are compared again before they are replaced. */
   readonly #contents = new Map<string, { readonly version: string; readonly content: string }>()
-  /** The names of the record by their case-folded form. Built when an entry first seems to be in the way. */
+  /** The names in the write record, keyed by their case-folded form. Built when an entry first seems to be in the way. */
   #spellings: Map<string, string[]> | undefined
 
-  /** The folder and its record need not exist. */
+  /** Creates an inspector and loads its write record. Neither the folder nor the record has to exist. */
   static async of(store: FileStore, folder: string, series: SeriesId): Promise<FolderInspector> {
     const inspector = new FolderInspector(store, folder, series)
     await inspector.record.load()
@@ -57,7 +57,7 @@ export class FolderInspector {
   }
 
   pathOf(name: string): string {
-    // join() is slow, because it examines each character.
+    // Concatenate where possible, because join() examines each character and is slow.
     const isPlain = this.#store.disk.path.sep === '/' && !OWN_FOLDERS.includes(name)
     return isPlain ? this.#start + name : this.#store.join(this.#folder, name)
   }
@@ -83,7 +83,7 @@ export class FolderInspector {
     else this.#folders.clear()
   }
 
-  /** Whether we made this folder, or wrote this file or link and it has that content still. */
+  /** Whether Lyre created this folder, or wrote this file or link and its content is unchanged. */
   async isOurs(name: string): Promise<boolean> {
     const entry = await this.stat(name)
     if (entry === undefined) return false
@@ -121,7 +121,7 @@ export class FolderInspector {
     return isUsual || mode === (await attributes.newModeOf(kind)) ? undefined : mode
   }
 
-  /** Whether we wrote this file under a name of another case, which many disks take for the same name. */
+  /** Whether we wrote this file under a name that differs only in case, which many disks treat as the same name. */
   async #isRespelled(name: string, entry: StoreEntry): Promise<boolean> {
     if (entry.kind === 'folder') return false
     if (this.#spellings === undefined) {
@@ -167,7 +167,7 @@ export class FolderInspector {
       return fitting.find(({ content }) => content === found)
     } catch (error) {
       if (codeOf(error) !== 'EACCES') throw error
-      // Its mode forbids reading, so size and date have to do. Versions with the same date cannot be told apart.
+      // The file is unreadable, so compare its size and date instead. Versions with the same date cannot be told apart.
       const written = this.record
         .statesOf(name, 'file')
         .filter(({ bytes }) => bytes === entry.bytes)

@@ -1,4 +1,4 @@
-// Creates the folders of one fetch. They stay writable for their owner while it runs, and get their final modes and dates at its end.
+// Creates the folders of one fetch. They stay writable for their owner during the fetch, and get their final modes and dates at its end.
 
 import { forEachAtOnce, UsageError } from '../../kit.ts'
 import { IN_THE_WAY } from './entry-failures.ts'
@@ -10,7 +10,7 @@ const LISTABLE = 0o500
 
 interface Folder {
   readonly name: string
-  /** Undefined if only earlier versions have it. */
+  /** The folder's state in the new version. Undefined if only earlier versions have the folder. */
   readonly wanted: EntryState | undefined
   /** Its final mode. Undefined: the mode stays as it is. */
   readonly mode: number | undefined
@@ -20,7 +20,7 @@ interface Folder {
 export class Folders {
   readonly #context: FetchContext
   #folders: Folder[] = []
-  /** Those that open() has reached. */
+  /** The folders that open() has processed, which close() has to finalize. */
   #opened: Folder[] = []
 
   constructor(context: FetchContext) {
@@ -72,7 +72,7 @@ export class Folders {
     }
   }
 
-  /** Gives the folders their dates and modes. @param sync gets their paths, while their owner can still open them. */
+  /** Gives the folders their final dates and modes. @param sync called with their paths, while their owner can still open them. */
   async close(sync?: (paths: string[]) => Promise<void>): Promise<void> {
     const { inspector, attributes } = this.#context
     const paths: string[] = []
@@ -115,7 +115,7 @@ export class Folders {
         await store.remove(path)
       }
       await store.disk.mkdir(path, mode === undefined ? 0o777 : OWNER).catch(async (error) => {
-        // Another offer may have the same folder.
+        // Ignore the error if the folder exists now, because the fetch of another offer may have created it.
         if ((await inspector.stat(name))?.kind !== 'folder') throw error
       })
     }

@@ -1,5 +1,5 @@
-// Checks which names of an offer are valid on this machine, and names their temporary files. The disk itself refuses
-// names that only its file system forbids.
+// Checks which names of an offer are valid on this machine, and names their temporary files. Names that only a particular file system
+// forbids are not checked here, because writing them fails anyway.
 
 import { utf8 } from '../../../../protocol/base/bytes.ts'
 import { parentOf } from '../../../../protocol/files/file-names.ts'
@@ -10,7 +10,7 @@ import { type EntryState, seriesPrefixOf } from './write-record.ts'
 const NAME_BYTES_MAX = 255
 /** Matches the names that Lyre reserves for its write records, piece lists and install roots. */
 const RESERVED = /^\.lyre-[\da-f]{8}|^lyre-[\da-f]+~\d/i
-/** Checked here, because Windows accepts some of these names as aliases of other files, as alternate data streams or as devices. */
+/** Names that Windows forbids. Checked up front, because it would accept some as aliases, alternate data streams or devices. */
 const NOT_ON_WINDOWS =
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for.
   /[\u0000-\u001f<>:"\\|?*]|[. ]$|^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)/i
@@ -27,7 +27,7 @@ export function whyUnwritable(
   return isForeign ? 'the link would lead somewhere else on Windows' : undefined
 }
 
-/** A name as a disk that ignores case compares it. */
+/** Case-folds a name, as a case-insensitive disk does when it compares names. */
 export function foldedName(name: string): string {
   return name.normalize('NFC').toUpperCase().toLowerCase()
 }
@@ -49,7 +49,7 @@ export function isTempName(name: string, series: SeriesId): boolean {
   return name.endsWith(`.${seriesPrefixOf(series)}.part`)
 }
 
-/** `NAME.SERIES.part`, with a hash in place of the name if that would be too long, or is on offer itself. */
+/** A file's temporary name, `NAME.SERIES.part`. NAME becomes a hash if the result is too long, or is itself an offered name. */
 export function tempNameOf(
   store: FileStore,
   name: string,
@@ -65,7 +65,7 @@ export function tempNameOf(
   return folder + bytesToId(store.hash(utf8(JSON.stringify(own)))).slice(0, 32) + end
 }
 
-/** Whether a name, or a folder above it, is among some names. */
+/** Whether `names` contains this name or one of its parent folders. */
 export function isWithin(name: string, names: Pick<ReadonlySet<string>, 'has'>): boolean {
   for (let up = name; up !== ''; up = parentOf(up)) if (names.has(up)) return true
   return false

@@ -1,5 +1,5 @@
 // A file that lists the pieces in the temporary files of a version: the version's id, then the number of each piece.
-// It only saves reading, because a resumed fetch still verifies each listed piece.
+// It only spares a resumed fetch from reading the other pieces. Each listed piece is still verified.
 
 import { isEqual } from '../../../../protocol/base/bytes.ts'
 import { idToBytes, type OfferId } from '../../../../protocol/files/files.ts'
@@ -14,7 +14,7 @@ export class PieceListFile {
   readonly #path: string
   readonly #id: Uint8Array
   #bytes = 0
-  /** Pieces that are not in the file yet, and the write that adds them. */
+  /** The pieces that are not in the file yet. `#listing` is the write that appends them. */
   #unlisted: number[] = []
   #listing: Promise<void> | undefined
 
@@ -28,7 +28,7 @@ export class PieceListFile {
   async read(): Promise<ReadonlySet<number> | undefined> {
     const entry = await this.#store.stat(this.#path)
     if (entry?.kind !== 'file') return undefined
-    // A crash can cut the last number.
+    // Ignore a partial last number, which a crash can leave.
     const bytes = entry.bytes - (entry.bytes % NUMBER_BYTES)
     const list = await this.#store.read(this.#path, 0, bytes)
     if (!isEqual(list.subarray(0, ID_BYTES), this.#id)) return undefined
@@ -39,14 +39,14 @@ export class PieceListFile {
     return numbers
   }
 
-  /** Replaces the list of another version by one with these pieces. */
+  /** Starts a new list with these pieces, unless read() has found a list of this version. */
   async begin(pieces: readonly number[]): Promise<void> {
     if (this.#bytes > 0) return
     await this.remove()
     await this.add(pieces)
   }
 
-  /** Pieces that come during a write are written together. */
+  /** Appends pieces to the list. Those added during a write are batched into the next write. */
   add(pieces: readonly number[]): Promise<void> {
     this.#unlisted = this.#unlisted.concat(pieces)
     this.#listing ??= this.#write().finally(() => {

@@ -25,13 +25,13 @@ export interface TempFilesOptions {
   readonly series: SeriesId
   readonly id: OfferId
   readonly manifest: Manifest
-  /** The names of all its entries. */
+  /** The names of all entries in the version. */
   readonly offered: ReadonlySet<string>
   /** Whether a list of the received pieces is kept on disk. Without it, a resumed fetch reads each temporary file in full. */
   readonly hasList: boolean
 }
 
-/** Called with the bytes that were found, after each piece that was read. It may throw to end the reading. */
+/** Called after each piece is read, with the number of reusable bytes found. It may throw to end the reading. */
 type OnFound = (bytes: number) => void
 
 /** The pieces of one fetch. A `file` is an index in the manifest. */
@@ -42,7 +42,7 @@ export class TempFiles {
   readonly #inspector: FolderInspector
   readonly #options: TempFilesOptions
   readonly #list: PieceListFile | undefined
-  /** How many pieces each file has here. */
+  /** The number of received pieces, by file index. */
   readonly #counts: Uint32Array
   /** The files that are at their final path. */
   readonly #placed = new Set<number>()
@@ -84,7 +84,7 @@ export class TempFiles {
     this.#placed.add(file)
   }
 
-  /** Finds the temporary files of earlier fetches, and the pieces in those of the `needed` files. It writes nothing. */
+  /** Finds temporary files left by earlier fetches, and the reusable pieces of the `needed` files. It writes nothing. */
   async check(needed: readonly number[], onFound: OnFound): Promise<void> {
     const { offered, series } = this.#options
     const { record } = this.#inspector
@@ -117,7 +117,7 @@ export class TempFiles {
     await this.#list?.begin(inTempFile)
   }
 
-  /** Writes a correct piece. If this fails, it can be called again. @returns whether it has completed its file. */
+  /** Writes a verified piece. It can be retried after a failure. @returns whether the piece has completed its file. */
   async write(piece: number, content: Uint8Array): Promise<boolean> {
     const { file, offset } = this.pieces.placeOf(piece)
     const { name, bytes } = this.#fileAt(file)
@@ -133,7 +133,7 @@ export class TempFiles {
     return this.isComplete(file)
   }
 
-  /** Copies the pieces that another version of a file has, too. */
+  /** Copies the matching pieces from another version of the file, at `path`. */
   async reuse(file: number, path: string, onFound: OnFound): Promise<void> {
     const [first, end] = this.pieces.rangeOf(file)
     for (let piece = first; piece < end; piece++) {
@@ -152,7 +152,7 @@ export class TempFiles {
     const { file } = this.pieces.placeOf(piece)
     const { name } = this.#fileAt(file)
     const inTempFile = this.#placed.has(file) ? undefined : this.#readFrom(this.pathOf(name), piece)
-    // The temporary file may be renamed during the read.
+    // Fall back to the final path, because the temporary file may be renamed during the read.
     return (await inTempFile) ?? this.#readFrom(this.#inspector.pathOf(name), piece)
   }
 
@@ -180,7 +180,7 @@ export class TempFiles {
     this.#counts[file] = (this.#counts[file] as number) + 1
   }
 
-  /** Without a list, the temporary file may be of an earlier version, so each piece is hashed. Single-piece files are never listed. */
+  /** Verifies the listed pieces of a leftover temporary file. Hashes all if there is no list, or the file has only one piece. */
   async #checkTempFile(
     file: number,
     listed: ReadonlySet<number> | undefined,

@@ -1,5 +1,5 @@
-// Tracks what fetches of one offer have written into a folder. It is saved first, like a write-ahead log, so that a crash never makes
-// our entries look like the user's. An entry therefore has several possible states until a fetch has confirmed one on the disk.
+// Tracks what fetches of one offer have written into a folder. The record is saved before the entries, like a write-ahead log, so that
+// after a crash ours never look like the user's. An entry can thus have several possible states until a fetch confirms one.
 // The file is JSON lines: `{"version":1}` with the `latest` version of the offer, and then one line for each state.
 
 import type { RecentMap } from '../../../../protocol/base/recent-map.ts'
@@ -18,12 +18,12 @@ const TEXT_LENGTH = 32_768
 export interface EntryState {
   readonly name: string
   readonly kind: 'file' | 'folder' | 'link'
-  /** See contentOf(). For a link it is the target. */
+  /** A file's content hash (see contentOf()), or a link's target. */
   readonly content?: string
   readonly bytes?: number
   readonly mode?: number | undefined
   readonly modifiedAt?: number | undefined
-  /** Set for the mode that a folder has while a fetch writes into it. */
+  /** Marks a state that holds only a folder's temporary mode, which applies while a fetch writes into it. */
   readonly isTemporary?: true
   /** The user's own mode, which replaces the temporary one after the fetch. */
   readonly userMode?: number
@@ -54,8 +54,8 @@ export function contentOf(store: FileStore, hashes: Uint8Array): string {
 }
 
 /**
- * The state of a file of a manifest. It shares what it can with the state in a record, to save memory.
- * @param hashes those of its pieces.
+ * Builds the state of a manifest file. To save memory, it reuses an equal state or content string from `record`.
+ * @param hashes the hashes of the file's pieces.
  */
 export function fileStateOf(
   store: FileStore,
@@ -65,7 +65,7 @@ export function fileStateOf(
 ): EntryState {
   const content = contentOf(store, hashes)
   const known = record.statesOf(name, 'file').find((one) => one.content === content)
-  // An object from a spread takes several times the memory of this one.
+  // List the fields explicitly, because an object built with a spread takes several times as much memory.
   const state: EntryState = {
     name,
     kind: 'file',
@@ -83,9 +83,9 @@ export class WriteRecord {
   readonly #folder: string
   readonly #path: string
   readonly #memory: RecordMemory | undefined
-  /** Most entries have one state, and an array for each would take much memory. */
+  /** The possible states of each entry. A single state, the usual case, is stored without an array to save memory. */
   readonly #states = new Map<string, EntryState | EntryState[]>()
-  /** Whether it may differ from what is safely on the disk. A crash may have come before the sync of a file that was loaded. */
+  /** Whether the record needs saving. True at first, because a crash may have left the loaded file unsynced. */
   #isChanged = true
   #latest: VersionStamp | undefined
   /** The name of the offer. */
@@ -125,10 +125,10 @@ export class WriteRecord {
       const [, seriesPrefix] = RECORD.exec(file) ?? []
       if (seriesPrefix === undefined) continue
       const other = new WriteRecord(this.#store, this.#folder, seriesPrefix)
-      // The record of another user cannot be read, and its files are then in the way.
+      // Skip an unreadable record, such as another user's. Its files then count as being in the way.
       await other.load().catch(() => undefined)
       const files = other.names().filter((one) => other.statesOf(one, 'file').length > 0)
-      // By default, an offer is named after its files.
+      // A record without a name is matched by its default title, which is derived from its files.
       if ((other.#name ?? titleOf(files)) !== name) continue
       for (const one of other.names()) this.adopt(other, one)
       this.#proofs = other.#proofs.reduce(withProof, this.#proofs)
@@ -153,7 +153,7 @@ export class WriteRecord {
     )
   }
 
-  /** A fetch begins to write a version. */
+  /** Records that a fetch is starting to write a version. */
   begin({
     id,
     at,
@@ -166,12 +166,12 @@ export class WriteRecord {
     this.#isChanged = true
   }
 
-  /** Takes over what another record knows about an entry that may move here. */
+  /** Copies an entry's states from another record, because the entry may move into this folder. */
   adopt(other: WriteRecord, name: string): void {
     for (const state of other.#allOf(name)) this.expect(state)
   }
 
-  /** Frees the memory. Load it again before any other call. */
+  /** Frees the memory. Call load() again before any other method. */
   clear(): void {
     this.#states.clear()
   }
@@ -196,7 +196,7 @@ export class WriteRecord {
     return states.length > 0 && states.every(({ mode }) => mode !== undefined)
   }
 
-  /** Whether a fetch has seen this state on the disk, and no other one was begun since. */
+  /** Whether this is the entry's only state: a fetch has confirmed it on the disk, and no other write has begun since. */
   isSettled(state: EntryState): boolean {
     const [first, second] = this.#allOf(state.name)
     return first !== undefined && second === undefined && isSame(first, state)
@@ -244,7 +244,7 @@ export class WriteRecord {
       await store.rename(tempPath, this.#path)
     } catch (error) {
       await store.remove(tempPath).catch(() => undefined)
-      // Another program that fetches the same offer may have renamed the temporary file.
+      // Ignore a missing temporary file, because another program that fetches the same offer may have renamed it.
       if (!isMissing(error)) throw error
     }
     await store.syncFolder(this.#folder)

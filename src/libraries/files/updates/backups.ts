@@ -17,7 +17,7 @@ import { BACKUP_FOLDER, CURRENT, type InstallRoot, linkTo } from './install-root
 import type { PutAside } from './options.ts'
 import type { ReleaseFolder } from './release-folder.ts'
 
-/** The file that maps each carried entry that a shipped one displaced to its backup folder. */
+/** The file that records the backup location of each carried entry that a shipped entry has displaced. */
 const DISPLACED = 'displaced.json'
 
 /** The reasons that are reported for entries that were backed up, or could not be moved. */
@@ -64,8 +64,8 @@ export class Backups {
   }
 
   /**
-   * Moves entries of a release folder here, and leaves links for a program that still runs there.
-   * @param isDisplaced whether putBack() has to find an entry.
+   * Moves entries of a release folder to `aside`, and leaves symlinks for a program that still runs in that folder.
+   * @param isDisplaced whether to record an entry, so that putBack() can restore it later.
    * @returns the names that cannot move.
    */
   async takeFrom(
@@ -112,8 +112,8 @@ export class Backups {
   }
 
   /**
-   * Moves an entry and its SQLite sidecar files here, so that no database is paired with the journal of another one.
-   * @param successor the path of the entry that will take the name. Hard links to its files are left from an interrupted move.
+   * Moves an entry to `aside` together with its SQLite sidecar files, so that no database is paired with another one's journal.
+   * @param successor the path of the entry that will take the name. Hard links to it, left by an interrupted move, are just deleted.
    */
   async clear(folder: string, name: string, reason: string, successor?: string): Promise<void> {
     const { disk } = this.#root
@@ -135,7 +135,7 @@ export class Backups {
     }
   }
 
-  /** Leaves a symlink behind, because a former release folder links to the backup. @returns false if the entry stays here. */
+  /** Restores a backup, and leaves a symlink because a former release folder links to it. @returns false if it stays in `aside`. */
   async #moveBack(name: string, place: string, visible: ReleaseFolder): Promise<boolean> {
     const root = this.#root
     const { disk, store } = root
@@ -166,7 +166,7 @@ export class Backups {
     await disk.sync(path)
   }
 
-  /** Makes a backup folder in which a name and those of its SQLite sidecar files are free. @returns its name in the install root. */
+  /** Creates a backup folder where `name` and its SQLite sidecar names are free. @returns its path relative to the install root. */
   async #findPlace(label: string, name: string): Promise<string> {
     const root = this.#root
     for (let count = 1; ; count++) {
@@ -179,12 +179,12 @@ export class Backups {
     }
   }
 
-  /** Creates private parent folders, because the entries lose the protection of their original folders. */
+  /** Creates a backup's parent folders, owner-only, because the entry loses the protection of its original folders. */
   async #makeFolders(name: string): Promise<boolean> {
     const { disk, store } = this.#root
     for (const folder of foldersAbove(name)) {
       const path = this.#root.at(folder)
-      // The operator may have linked `aside` to another place.
+      // Follow a symlink only for `aside` itself, which the operator may have linked to another place.
       const there = await orAbsent(folder === BACKUP_FOLDER ? disk.stat(path) : disk.lstat(path))
       if (there?.isDirectory() === false && folder !== BACKUP_FOLDER) return false
       if (there?.isDirectory()) continue

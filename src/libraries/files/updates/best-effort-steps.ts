@@ -10,8 +10,8 @@ export class BestEffortSteps {
   }
 
   /**
-   * Waits for a step, and never rejects. A success ends an earlier failure of the same task.
-   * @param task the words that follow "cannot". @returns undefined if it has failed.
+   * Waits for a step, and never rejects. A success clears an earlier failure of the same task.
+   * @param task describes the step, to follow "cannot" in a message. @returns the step's result, or undefined if it failed.
    */
   async attempt<Result>(task: string, act: Promise<Result>): Promise<Result | undefined> {
     try {
@@ -28,7 +28,7 @@ export class BestEffortSteps {
     this.#failures.set(task, error instanceof Error ? error.message : String(error))
   }
 
-  /** Call it before the steps are repeated. @returns whether one had failed. */
+  /** Forgets all failures. Call it before the steps are repeated. @returns whether there were any. */
   reset(): boolean {
     const hasFailed = this.#failures.size > 0
     this.#failures.clear()

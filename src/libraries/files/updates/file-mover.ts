@@ -7,10 +7,10 @@ import { changeFolder, isSameFile, orAbsent, SIDECAR_SUFFIXES } from './fs-helpe
 import { TEMP_LINK } from './install-root.ts'
 import { leadsInto, listPrograms } from './process-list.ts'
 
-/** Waiting does not help if an entry belongs to another user, or is a mount point. */
+/** Errors that mean a move can never succeed, because the entry belongs to another user or is a mount point. */
 const REFUSALS: readonly unknown[] = ['EACCES', 'EPERM', 'EBUSY', 'EXDEV']
 
-/** Sidecar files that last this long belong to a connection that stays open, or to none. */
+/** How long SQLite sidecar files must persist to count as steady: they then belong to a long-lived connection, or to none. */
 const STEADY_MS = 500
 const ROUNDS_MAX = 3
 
@@ -18,9 +18,9 @@ const ROUNDS_MAX = 3
 export interface Move {
   readonly from: string
   readonly to: string
-  /** The target of the link that takes the place of the entry. */
+  /** The target of the symlink that is left at `from`. */
   readonly link: string
-  /** Whether the move fails if that link cannot be made. Otherwise the move also works on a full disk. */
+  /** Whether the move fails if the symlink at `from` cannot be created. If false, the move also works on a full disk. */
   readonly needsLink?: boolean
   /** If the system refuses the move, the entry stays, and `to` becomes a link with this target. */
   readonly linkBack?: string | undefined
@@ -44,7 +44,7 @@ export class Mover {
     if (moves.length === 0) return errors
     const steps = moves.map((move) => new Moving(store, move, this.#pause))
     const targets = [...new Set(moves.map(({ to }) => dirname(to)))]
-    // A disk that is full, or protects the files of other users, refuses a hard link. end() then falls back to a rename.
+    // Ignore a refused hard link, as on a full disk or for another user's file, because end() then falls back to a rename.
     for (const step of steps) await step.begin().catch(() => undefined)
     await store.syncAll(targets)
     for (const step of steps)
@@ -129,7 +129,7 @@ class Moving {
     })
   }
 
-  /** The journal of a running transaction must not move. SQLite commits by deleting it, so a hard link would cause a rollback. */
+  /** Whether an idle journal exists. A live one must not move: SQLite commits by deleting it, so a hard link would cause a rollback. */
   async #hasIdleJournal(): Promise<boolean> {
     const store = this.#store
     const path = `${this.move.from}-journal`
@@ -140,8 +140,8 @@ class Moving {
   }
 
   /**
-   * A program that opens its database for each request makes new sidecar files each time. A stale one at the new path would undo later
-   * transactions, so such files do not move, and the program empties them when it closes the database.
+   * Hard-links the sidecar files only if they persist. A program that reopens its database for each request recreates them, and a stale one
+   * at the new path would undo later transactions. Leaving them is safe, because that program empties them on close.
    */
   async #awaitSteadySidecars(): Promise<void> {
     const { disk } = this.#store
@@ -160,7 +160,7 @@ class Moving {
     for (const ending of this.#endings) await disk.rm(to + ending, { force: true })
   }
 
-  /** @returns whether there are any. */
+  /** Hard-links the sidecar files to the new path. @returns whether there are any. */
   async #linkSidecars(): Promise<boolean> {
     const { disk } = this.#store
     let hasAny = false

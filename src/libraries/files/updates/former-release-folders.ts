@@ -1,4 +1,4 @@
-// The release folders that are no longer active. Their local entries move to `aside`. A release folder stays while a program runs from it.
+// Cleans up inactive release folders: moves their local entries to `aside`, and deletes a folder once no program runs from it.
 
 import { UsageError } from '../../kit.ts'
 import { type Backups, REASONS } from './backups.ts'
@@ -19,7 +19,7 @@ import type { DataPaths } from './shared-data.ts'
 const RELEASE_FOLDER = /^(?:[\da-f]{16}|found)(?:\.\d+)?$/
 /** The file that lists the processes that were started while a release folder was visible. */
 const USERS = `${OWN_PREFIX}users`
-/** How many removed release folders are replaced by a symlink to `current`, for programs that /proc does not show. */
+/** How many deleted release folders remain as symlinks to `current`, for programs that still use them but do not show in /proc. */
 const REDIRECTS_MAX = 8
 
 /** The release folders of an install root, apart from the visible one. */
@@ -38,8 +38,8 @@ export class FormerReleaseFolders {
   }
 
   /**
-   * Call it before a switch away from a release folder. Records the programs started through the symlinks in `TO`, which then lead
-   * elsewhere.
+   * Records which programs were started through the symlinks in `TO`. Call it before switching away from the release folder, because those
+   * symlinks lead elsewhere afterwards.
    */
   async noteUsers(releaseFolder: string, tops: readonly string[]): Promise<void> {
     const root = this.#root
@@ -110,7 +110,7 @@ export class FormerReleaseFolders {
 
   /**
    * Renames a release folder to free its name. A program that runs in it keeps its working folder and its open files.
-   * @throws UsageError if links of the visible release folder need that name.
+   * @throws UsageError if the visible release folder has symlinks into the folder, which the rename would break.
    */
   async makeWay(former: ReleaseFolder, visible: ReleaseFolder, data: DataPaths): Promise<void> {
     const root = this.#root
@@ -136,7 +136,7 @@ export class FormerReleaseFolders {
       await this.#root.disk.unlink(this.#root.at(name))
   }
 
-  /** `anchored` are the entries that could not move, and that the visible version uses through a link. */
+  /** Scans a former release folder. `anchored` lists entries that could not move, and that the visible version uses through a link. */
   async #scan(
     releaseFolder: ReleaseFolder,
     visible: ReleaseFolder | undefined,

@@ -15,7 +15,7 @@ const HASH_BYTES = 32
 const ABSENT = ['ENOENT', 'ENOTDIR']
 const UNREACHABLE = [...ABSENT, 'EACCES', 'EPERM', 'ELOOP', 'ENAMETOOLONG']
 
-/** Resolves to undefined if there is nothing at the path of a call. */
+/** Resolves to undefined instead of rejecting if the path of a file system call does not exist. */
 export function orAbsent<Result>(call: Promise<Result>): Promise<Result | undefined> {
   return unless(ABSENT, call)
 }
@@ -25,12 +25,12 @@ export function orUnreachable<Result>(call: Promise<Result>): Promise<Result | u
   return unless(UNREACHABLE, call)
 }
 
-/** Sets an owner, a mode or a date, unless the entry belongs to another user, or its file system has none. */
+/** Awaits a call that sets an owner, mode or date. Ignores errors if the entry is another user's, or the file system lacks support. */
 export function ifAllowed(call: Promise<unknown>): Promise<unknown> {
   return unless([...UNREACHABLE, 'EINVAL', 'ENOTSUP', 'ENOSYS'], call)
 }
 
-/** @returns undefined if the entry is no link. Windows reports that as UNKNOWN. */
+/** Reads the target of a symlink. @returns undefined if the entry is no symlink, which Windows reports as UNKNOWN. */
 export function targetAt(disk: Disk, path: string): Promise<string | undefined> {
   return unless([...UNREACHABLE, 'EINVAL', 'UNKNOWN'], disk.readlink(path))
 }
@@ -72,7 +72,7 @@ export async function leadsTo(disk: Disk, path: string, entry: string): Promise<
   return real !== undefined && real === (await orUnreachable(disk.realpath(entry)))
 }
 
-/** The hashes of the pieces of a file, one after the other. */
+/** The concatenated hashes of a file's pieces. */
 export async function hashesOf(store: FileStore, path: string, bytes: number): Promise<Uint8Array> {
   const hashes = new Uint8Array(HASH_BYTES * piecesOf(bytes))
   for (let offset = 0; offset < bytes; offset += PIECE_BYTES) {
@@ -95,7 +95,7 @@ export async function copyFile(store: FileStore, from: string, to: string): Prom
   }
 }
 
-/** Gives a file or folder the owner of another one. A user who may not do that may still be able to set the group. */
+/** Sets the owner and group of an entry. If this user may not change the owner, it tries to set only the group. */
 export async function copyOwner(
   disk: Disk,
   path: string,
@@ -118,8 +118,8 @@ export async function copyRights(disk: Disk, path: string, model: DiskStats): Pr
 }
 
 /**
- * Creates the parent folders of a name, with the owner and mode that they have below `model`, or else with those of their parents.
- * @returns false if a file or link is in place of one. A link could lead anywhere.
+ * Creates the parent folders of `name` in `root`. Each gets the owner and mode of its counterpart in `model`, or else of its parent.
+ * @returns false if a file or symlink occupies one of the paths. Symlinks are not followed, because they could lead anywhere.
  */
 export async function makeFoldersAbove(
   disk: Disk,
@@ -142,7 +142,7 @@ export async function makeFoldersAbove(
   return true
 }
 
-/** Runs `act`, which changes the entries of a folder, and preserves the folder's mode and date. Only its owner can set them. */
+/** Runs `act`, which changes a folder's entries, and then restores the folder's mode and date. Only the folder's owner can do that. */
 export async function changeFolder(
   disk: Disk,
   folder: string,

@@ -19,9 +19,9 @@ import { BestEffortSteps } from './best-effort-steps.ts'
 export const CURRENT = 'current'
 export const DATA = 'data'
 export const BACKUP_FOLDER = 'aside'
-/** What the names of Lyre's own files begin with. */
+/** The name prefix of Lyre's own files. */
 export const OWN_PREFIX = '.lyre-'
-/** A temporary symlink, which is then renamed over an entry of its folder. */
+/** The name of a temporary symlink, which is then renamed over another entry in the same folder. */
 export const TEMP_LINK = '.lyre-link'
 
 /** The folder `TO/.lyre-MARK`. */
@@ -31,7 +31,7 @@ export class InstallRoot {
   readonly to: string
   readonly name: string
   readonly path: string
-  /** The MARK in the folder's name. Lyre's own files are named after it, whatever series a version is from. */
+  /** The MARK in the folder's name. It is used in the names of Lyre's own files, even for a version from another series. */
   readonly seriesPrefix: string
   readonly bestEffort = new BestEffortSteps()
 
@@ -50,12 +50,12 @@ export class InstallRoot {
   }
 }
 
-/** The target of a link in a release folder that leads to the same name in another folder of the install root. */
+/** The relative symlink target from `name` in a release folder to the same name in `place`, another folder of the install root. */
 export function linkTo(place: string, name: string): string {
   return `${'../'.repeat(name.split('/').length)}${place}/${name}`
 }
 
-/** The folder of the install root into which a link of Lyre leads. @returns undefined for other links. */
+/** The folder (`current`, `data` or `aside`) that one of Lyre's symlinks points into. @returns undefined for other links. */
 export function placeOf(name: string, target: string): string | undefined {
   const [, place, kind] = /^(?:\.\.\/)+((current|data)|aside\/[^/]+)\//.exec(target) ?? []
   return place !== undefined && target === linkTo(place, name) ? (kind ?? BACKUP_FOLDER) : undefined

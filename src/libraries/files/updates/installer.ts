@@ -27,7 +27,7 @@ import { type TrialContext, triesVersions, tryOnce, tryVersion } from './trial.t
 import type { Confirm, VersionSource } from './version-source.ts'
 import { isDiskFull, type VersionStore } from './version-store.ts'
 
-/** Limits interrupted trials, so that a version that crashes the machine each time fails, too. */
+/** How often a trial may be interrupted, so that a version that crashes the machine each time eventually counts as failed. */
 const ATTEMPTS_MAX = 10
 const FULL_MS = 5_000
 /** The program of the previous version has this many seconds to exit after the probation. */
@@ -37,21 +37,21 @@ const FLAGS = { trial: '--then', check: '--check' } as const
 
 /** What an installer needs from its updater. */
 export interface InstallerContext {
-  /** `to` is absolute. */
+  /** The options of updates(), with `to` as an absolute path. */
   readonly options: UpdateOptions
   /** Aborting it cancels all work. */
   readonly signal: AbortSignal
   /** Absent for installVersion(), which has no node and runs no trials. */
   readonly trials?: TrialContext
-  /** Ends early if the signal is aborted meanwhile. */
+  /** Waits for `ms`, or until the signal is aborted. */
   pause(ms: number): Promise<void>
-  /** The `at` that a version has to exceed, if that is not the one of the current version. */
+  /** The `at` that a new version has to exceed. Undefined means the `at` of the current version. */
   floorAt?(state: UpdateState): number | undefined
   /** Reports a step of the running installation. */
   report(state: Update['state'], error?: Error, putAside?: Update['putAside']): void
 }
 
-/** The versions of one series in one folder. Only one of its methods runs at a time. */
+/** Installs the versions of one series in one folder. Calls of its methods must not overlap. */
 export class Installer {
   readonly #context: InstallerContext
   readonly #versions: VersionStore
@@ -75,7 +75,7 @@ export class Installer {
   async open(): Promise<void> {
     const versions = this.#versions
     await this.#retryWhileFull(() => versions.lock())
-    // Another program may have had the lock, and a write may have failed after it took effect.
+    // Reload the state, because another program may have changed it, or a write that reported an error may have taken effect.
     const stored = await versions.load()
     const { key, name, from } = this.#state
     this.#state = stored ?? { key, name, from, current: await versions.linked(), failed: [] }
@@ -84,12 +84,12 @@ export class Installer {
   /** Saves a partial change of the state. */
   amend(change: Partial<UpdateState>): Promise<void> {
     const state = { ...this.#state, ...change }
-    // An earlier Lyre has installed the version without knowing of its release.
+    // Set `inherits` so that local files are still carried if an earlier Lyre installed the version without knowing of its release.
     const inherits = carriesAll(this.#state) && !carriesAll(state)
     return this.#save(inherits ? { ...state, inherits } : state)
   }
 
-  /** Finishes a switch that was interrupted. @throws UsageError if the options lack a step of it. */
+  /** Finishes an interrupted switch. @throws UsageError if the switch needs a trial or check that the options lack. */
   async resume(pending: Pending): Promise<void> {
     const { options } = this.#context
     const lacking = (pending.needs ?? []).filter((step) => options[step] === undefined)
@@ -116,7 +116,7 @@ export class Installer {
   /**
    * Repairs the version that is installed already: the fetch verifies its originals, and missing files are restored.
    * @param confirm as in replace().
-   * @throws if this is a new deploy, and the version does not work; or if peers offer it, and an operator has replaced it.
+   * @throws if a new deploy finds that the version does not work, or if it is merely re-offered after an operator's manual switch.
    */
   async keep(source: VersionSource, confirm: Confirm): Promise<void> {
     const { key, name, from, version } = source
@@ -126,7 +126,7 @@ export class Installer {
     const isLater = version.at > (this.#context.floorAt?.(this.#state) ?? current?.at ?? 0)
     const isNewDeploy = isLater && release !== undefined && release.mark !== current?.release?.mark
     const byHand = await releaseFolders.linkedByHand(this.#state)
-    // Peers offer the version after each start, which must not undo an operator's manual switch.
+    // Only a new deploy or a local install may undo an operator's manual switch, because peers re-offer the version after each start.
     const isAsked = isNewDeploy || source.isLocal === true
     if (byHand !== undefined && !isAsked) {
       throw new UsageError(
@@ -158,7 +158,7 @@ export class Installer {
       (isNewDeploy || carriesAll(this.#state) || release.data.some((path) => !data.includes(path)))
     ) {
       const plan = await releaseFolders.plan(this.#state, incoming)
-      // The command that starts the application may have to prepare its first data, as that of `lyre install` does.
+      // Request a start when data paths first appear, because the start command may have to prepare the data, as in `lyre install`.
       if (isNewDeploy && data.length === 0 && plan.shared.paths.length > 0) await announce()
       await releaseFolders.admitData(plan)
       const state = {
@@ -189,6 +189,7 @@ export class Installer {
   }
 
   /**
+   * Fetches a version, switches to it, and runs its trial.
    * @param confirm called during the fetch, before the switch, and while the disk is full. It throws if the version is no longer wanted.
    */
   async replace(source: VersionSource, confirm: Confirm): Promise<void> {
@@ -214,7 +215,7 @@ export class Installer {
     this.#refuse(
       (await versions.inTheWay(topsOf(manifest))).filter(({ name }) => !found.includes(name)),
     )
-    // A share may be a mirror of packages for other machines.
+    // Check native addons only for deploys and local installs, because a share may be a mirror of packages for other machines.
     if (versions.platform !== undefined && (version.release || source.isLocal)) {
       const originals = versions.originals.folderOf(version)
       await refuseForeignAddons(versions.root.store, originals, manifest, versions.platform)
@@ -247,7 +248,7 @@ export class Installer {
       }
       await this.#save(state, confirm)
     } catch (error) {
-      // A write may have failed after it took effect.
+      // Check the stored state before cleaning up, because the failed write may have taken effect anyway.
       if ((await versions.load())?.pending === undefined)
         await this.#releaseFolders.removeTempFiles()
       throw error
@@ -262,7 +263,7 @@ export class Installer {
     await this.#save({ ...this.#state, retired: undefined }, confirm)
   }
 
-  /** @throws if the visible version does not work. */
+  /** Retests the already installed version for a new deploy. @throws if it does not work. */
   async #checkAgain({ version, name, from }: VersionSource): Promise<void> {
     const { needsStart } = this.#state
     const { options, trials } = this.#context
@@ -280,7 +281,7 @@ export class Installer {
     )
   }
 
-  /** Completes the originals of a version. @param found the names in `to` that were there before. */
+  /** Fetches what the pristine copy of a version lacks. @param found the names that already existed in `to`. */
   async #fetch(
     source: VersionSource,
     manifest: Manifest,
@@ -292,7 +293,7 @@ export class Installer {
     const { current } = this.#state
     const isOther = current !== undefined && !isSame(current, version)
     const like = isOther && (await originals.has(current)) ? originals.folderOf(current) : undefined
-    // Release folders of an earlier Lyre and folders of plain fetches have no originals.
+    // Collect folders to seed the fetch from, because release folders of an earlier Lyre and plain fetches have no pristine copies.
     const releaseFolders = (await this.#releaseFolders.has(version))
       ? [root.at(nameOf(version))]
       : []
@@ -313,7 +314,7 @@ export class Installer {
 
   /**
    * Activates and tests versions until no switch is pending.
-   * @param before has the key, name and publisher to restore if the version cannot become visible. @throws in that case.
+   * @param before the state whose key, name and publisher are restored if the version cannot become visible. @throws in that case.
    * @param confirm absent after a restart.
    */
   async #settle(
@@ -342,7 +343,7 @@ export class Installer {
           : show())
       } catch (error) {
         if (pending.kind === 'return' || this.#signal.aborted) throw error
-        // After an earlier attempt the version may be running, so only a trial can take it away.
+        // Do not withdraw a version that may be running from an earlier attempt. Only a failed trial may roll it back.
         if (pending.attempts > 1 && isSame(await this.#versions.linked(), pending.version)) {
           await this.amend({ pending: { ...pending, attempts: pending.attempts - 1 } })
           throw error
@@ -377,7 +378,7 @@ export class Installer {
     await this.#releaseFolders.removeTempFiles()
   }
 
-  /** @returns why the visible version fails, if it does. */
+  /** Runs the trial and probation of the visible version. @returns why it failed, or undefined if it passed. */
   async #try({ kind, attempts }: Pending): Promise<string | undefined> {
     const { options, trials } = this.#context
     const { name, from } = this.#state
@@ -395,7 +396,7 @@ export class Installer {
     return failure?.slice(0, REASON_LENGTH_MAX)
   }
 
-  /** @returns the failure of a deploy after which a former version runs. */
+  /** Waits for programs of former versions to exit. @returns a failure message if one keeps running. */
   async #findStale(version: Version, before: readonly Program[]): Promise<string | undefined> {
     const { bestEffort, to } = this.#versions.root
     for (let seconds = 0; ; seconds++) {
@@ -444,7 +445,7 @@ export class Installer {
   }
 }
 
-/** The names at the top of a version. */
+/** The top-level names in a manifest. */
 function topsOf({ files, folders, links }: Manifest): Set<string> {
   return new Set([...files, ...folders, ...links].map(({ name }) => name.split('/', 1)[0] ?? name))
 }

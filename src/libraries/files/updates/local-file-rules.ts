@@ -1,36 +1,36 @@
-// Which local (untracked or modified) entries move to the version that becomes active. The others, except data, end up in `aside`.
+// Rules for which local (untracked or modified) entries move to the newly active version. The rest, except data, ends up in `aside`.
 
 import type { UpdateState } from '../../../../protocol/files/update-state.ts'
 
 /**
- * `deploy`: to a deployed version, or back from one. `share`: to a version from a share. `rollback`: back from a version from a share.
+ * `deploy`: a switch to or back from a deployed version. `share`: to a shared version. `rollback`: back from a shared version.
  */
 export type SwitchKind = 'deploy' | 'share' | 'rollback'
 
-/** The first row that fits an entry counts. */
+/** What happens to each kind of local entry in each kind of switch. The first matching row applies. */
 export const LOCAL_RULES = {
-  /** It is at a data path, which all versions share. */
+  /** An entry at a data path, which all versions share. */
   data: { deploy: 'stays', share: 'stays', rollback: 'stays' },
-  /** The publisher could not offer it, or it is a shipped database that was changed. */
+  /** An entry that the publisher could not offer, or a shipped database that was changed. */
   kept: { deploy: 'moves', share: 'moves', rollback: 'moves' },
-  /** The other version ships its name. */
+  /** An entry whose name the newly active version ships. */
   shadowed: { deploy: 'stays', share: 'stays', rollback: 'stays' },
-  /** A cache in a folder that the other version lacks. Python would take that folder for the package. */
+  /** A cache in a folder that the newly active version lacks. Moving it would create that folder, which Python takes for a package. */
   cache: { deploy: 'stays', share: 'stays', rollback: 'stays' },
   /** A shipped file that was changed on the machine. */
   changed: { deploy: 'stays', share: 'moves', rollback: 'stays' },
-  /** It was there before the first deploy. */
+  /** An entry that existed before the first deploy. */
   carried: { deploy: 'moves', share: 'moves', rollback: 'moves' },
-  /** The application or the operator has added it. */
+  /** An entry that the application or the operator has added. */
   added: { deploy: 'stays', share: 'moves', rollback: 'moves' },
 } as const satisfies Record<string, Record<SwitchKind, 'moves' | 'stays'>>
 
-/** A row of the rules. */
+/** The kind of a local entry, which selects a row of LOCAL_RULES. */
 export type EntryKind = keyof typeof LOCAL_RULES
 
 /**
- * The column of the rules for the pending switch. Files that a former program writes after the switch are treated as in a
- * switch back to the current version.
+ * The column of LOCAL_RULES for the pending switch. If none is pending, files that a former version's program writes late are treated as in
+ * a switch back to the current version.
  */
 export function switchKindOf({ pending, current }: UpdateState): SwitchKind {
   if ((pending?.version ?? current)?.release !== undefined) return 'deploy'

@@ -28,7 +28,7 @@ export interface Migration {
   readonly kind: SwitchKind
 }
 
-/** The local files of one release folder, on their way to another one. */
+/** Moves the local files of one release folder to another. */
 export class LocalFiles {
   readonly #root: InstallRoot
   readonly #mover: Mover
@@ -70,7 +70,7 @@ export class LocalFiles {
     for (const local of locals) if (await this.#shouldMove(local)) this.#names.push(local.name)
   }
 
-  /** Moves what find() has found. @throws the first error, after all others have moved. A cache may stay. */
+  /** Moves the files from find(). @throws the first error, after moving all other files. A failure to move a cache is ignored. */
   async move(): Promise<void> {
     const { store, disk } = this.#root
     const { from, to } = this.#migration
@@ -117,7 +117,7 @@ export class LocalFiles {
     const there = await orAbsent(disk.lstat(to.pathOf(name)))
     if (there === undefined || there.ino === stats.ino) return true
     if (!stats.isFile() || !there.isFile() || to.isShipped(name)) return false
-    // Programs of both versions have written it. The older file goes to the backup folder.
+    // Programs of both versions have written this file, so keep the newer copy. The older one goes to the backup folder.
     return stats.mtimeMs > there.mtimeMs
   }
 }

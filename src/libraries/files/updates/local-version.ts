@@ -1,4 +1,4 @@
-// Makes a folder of this machine the active version, without a node.
+// Implements installVersion(): installs a local folder as the active version, without a node.
 
 import {
   decodeManifest,
@@ -27,15 +27,15 @@ import { rootNameOf, rootNamesIn, VersionStore, type VersionsDisk } from './vers
 const OTHER_FILES =
   'the signature is for other files, so a rollback cannot return to this version: deploy it once'
 
-/** Where a version from this machine goes. */
+/** The options of installVersion(). */
 export interface InstallVersionOptions {
-  /** The folder that updates() keeps. The version appears in it under the name of its own folder. */
+  /** The target folder of updates(). The version appears in it under the name of the source folder. */
   readonly to: string
-  /** The group of those updates. */
+  /** The group that is passed to updates() for this folder. */
   readonly group: string
   /** The name under which later versions are deployed. Default: that of the folder. */
   readonly name?: string | undefined
-  /** From signVersion(). With a key for each device, a rollback returns only to a signed version. */
+  /** A result of signVersion(). In a network with device keys, a rollback can return only to a signed version. */
   readonly signature?: Proof | undefined
 }
 
@@ -58,7 +58,7 @@ export interface InstalledVersion {
   readonly warnings: readonly string[]
 }
 
-/** As installVersion(), on this disk. */
+/** Implements installVersion() on the given disk. */
 export async function installFolder(
   tools: VersionsDisk,
   clock: Pick<Host['clock'], 'now' | 'timer'>,
@@ -150,7 +150,7 @@ function check(folder: string, { to, group, name = 'app' }: InstallVersionOption
   }
 }
 
-/** @throws UsageError unless all of it can be read. */
+/** Reads and hashes a folder. @throws UsageError if any entry cannot be read or installed. */
 async function readFolder(store: FileStore, folder: string): Promise<Snapshot> {
   const hooks = { onFolder() {}, async onTop() {}, onExcluded() {} }
   const listing = await new SourceTree(store, [folder]).scan(hooks)
@@ -165,7 +165,7 @@ async function readFolder(store: FileStore, folder: string): Promise<Snapshot> {
   )
 }
 
-/** The install root of an application. If another series has taken its folder over, there are several, and the visible one counts. */
+/** Finds an application's install root. If there are several, because another series took over, it picks the visible one. */
 async function findRoot(
   tools: VersionsDisk,
   to: string,
@@ -182,7 +182,7 @@ async function findRoot(
   return found
 }
 
-/** The manifest of the current version, if that has the same entries. Dates do not count, because a copy often changes them. */
+/** The current version's manifest if it equals `manifest`. Dates are ignored, because copying often changes them. */
 async function sameManifest(
   versions: VersionStore,
   { current }: UpdateState,

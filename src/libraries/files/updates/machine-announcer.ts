@@ -1,4 +1,4 @@
-// Announces the state of an updated folder to peers: the running version, which the node also serves, and its answer to a release.
+// Announces an updated folder to peers: its running version, which the node also serves, and its rollout status (its "answer").
 // Spec: releases.md.
 
 import {
@@ -46,7 +46,7 @@ export class MachineAnnouncer {
   #holding: Holding | undefined
   #announced: { readonly key: string; readonly text: string } | undefined
 
-  /** @param path of the folder with the versions. */
+  /** @param path the path of the install root. */
   constructor(context: AnnouncerContext, versions: VersionStore, path: string) {
     this.#context = context
     this.#versions = versions
@@ -99,7 +99,7 @@ export class MachineAnnouncer {
     const keptOf = (version: Version | undefined): KeptVersion | undefined => {
       const id = version && idOf(version)
       if (version === undefined || id === undefined) return undefined
-      // Without its manifest, a version can still be replaced.
+      // Fall back to zero sizes if the manifest is missing, so that the version is still announced and can be replaced.
       const none = { files: 0, bytes: 0, pieces: 0 }
       const plain = version.plainId === undefined ? undefined : { id: version.plainId, ...none }
       return {
@@ -159,7 +159,7 @@ function stopOf({ failed, current }: UpdateState, machine: string): Stop | undef
   return { mark: release.mark, id, at, reason: `it has failed on ${machine}: ${reason}` }
 }
 
-/** The program may have reached the limit on live values. Its updates must not fail because of that. */
+/** Runs `act`, and ignores that the node has reached its limit on live values, because updates must not fail for that reason. */
 function unlessUsedUp(act: () => void): void {
   try {
     act()

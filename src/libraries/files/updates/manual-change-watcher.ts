@@ -25,11 +25,11 @@ const FOLDERS_MAX = 64
 export interface ManualChange {
   /** A human-readable description. */
   readonly text: string
-  /** False if only files inside the version were changed. */
+  /** True if the whole version was replaced, and false if only files inside it were changed. */
   readonly isWhole: boolean
 }
 
-/** Watches the links to the active version, and its code outside of packages. */
+/** Watches the symlinks to the active version, and its code files outside `node_modules`. */
 export class ManualChangeWatcher {
   readonly #scope: Scope
   readonly #versions: VersionStore
@@ -74,13 +74,13 @@ export class ManualChangeWatcher {
     const change = await root.bestEffort.attempt('look at the active version', finding)
     for (const end of ends) end()
     this.#scanning = undefined
-    // A switch may have begun meanwhile.
+    // Discard the result if a switch has begun during the scan.
     if (this.#state().pending !== undefined) this.#seen = undefined
     else if (this.#seen === this.#state().current?.id) this.#report(change)
     this.renew()
   }
 
-  /** Each folder is watched before it is scanned, so that no change is missed. */
+  /** Looks for a manual change. Each folder is watched before it is scanned, so that no change is missed. */
   async #find(current: Version, data: DataPaths): Promise<ManualChange | undefined> {
     const versions = this.#versions
     const { root } = versions
@@ -92,7 +92,7 @@ export class ManualChangeWatcher {
     }
     for (const name of tops) {
       const path = root.store.join(root.to, name)
-      // Another series may have taken the name over.
+      // Accept a link into any install root, because another series may have taken over the name.
       if ((await targetAt(root.disk, path))?.startsWith(OWN_PREFIX)) continue
       return { text: `${path} no longer leads to it`, isWhole: true }
     }
@@ -123,7 +123,7 @@ export class ManualChangeWatcher {
     try {
       this.#ends.push(this.#scope.own(this.#versions.root.disk.watch(folder, handle)))
     } catch {
-      // The folder is gone, which the scan detects. If the system has no more watchers, the next start scans again.
+      // Ignore the error. If the folder is gone, the scan detects that. If the system is out of watchers, the next start scans again.
     }
   }
 }

@@ -6,15 +6,15 @@ import { listOf } from '../display-names.ts'
 import type { FileStore } from '../file-store.ts'
 import { orAbsent } from './fs-helpers.ts'
 
-/** Uses the values of `process.platform` and `process.arch`. */
+/** An operating system and a processor, as in `process.platform` and `process.arch`. */
 export interface Platform {
   readonly system: string
   readonly processor: string
 }
 
-/** Its groups are the folder and the name of the innermost package. */
+/** Matches the path of a native addon. Captures the folder and the name of the innermost package. */
 const ADDON = /^(.*\/node_modules\/((?:@[^/]+\/)?[^/]+))\/.+\.node$/
-/** The end of a name such as `@img/sharp-linux-arm64`. Packages that differ only in it stand in for each other. */
+/** The platform suffix of a name such as `@img/sharp-linux-arm64`. Packages that differ only in this suffix are alternatives. */
 const PLATFORM_ENDING = /[-/](?:linux|darwin|win32|android|freebsd).*/
 const HEAD_BYTES = 1_024
 const ELF = new Map([
@@ -37,7 +37,7 @@ const PE = new Map([
   [0xaa64, 'arm64'],
 ])
 
-/** @param folder has the files of the manifest. @throws UsageError if a package has only addons for other platforms. */
+/** @param folder holds the version's files. @throws UsageError if a package has only addons for other platforms. */
 export async function refuseForeignAddons(
   store: FileStore,
   folder: string,
@@ -73,7 +73,7 @@ export async function refuseForeignAddons(
   )
 }
 
-/** `linux` stands for all systems with ELF. @returns undefined for an unknown format, which may fit. */
+/** The platform in a binary's header. All ELF files count as `linux`. @returns undefined for an unknown format, which is accepted. */
 function platformOf(start: Uint8Array): Platform | undefined {
   const head = new Uint8Array(HEAD_BYTES)
   head.set(start)
@@ -89,7 +89,7 @@ function platformOf(start: Uint8Array): Platform | undefined {
   return isPe ? known('win32', PE.get(view.getUint16(peAt + 4, true))) : undefined
 }
 
-/** Whether a package only serves other systems on any processor, as fsevents does. Programs do without it here. */
+/** Whether a package is only for other operating systems, on any processor, like fsevents. Programs run without it here. */
 async function isForOtherSystems(
   store: FileStore,
   folder: string,

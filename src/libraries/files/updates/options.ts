@@ -16,17 +16,17 @@ export interface UpdateOptions extends Pick<FetchOptions, 'to' | 'overwrite' | '
    * again for the previous version. It needs a sealed network.
    */
   readonly trial?: ((trial: Trial) => unknown) | undefined
-  /** After this time a trial has failed. Default: 60,000. */
+  /** The time limit of a trial, in milliseconds. A trial that exceeds it has failed. Default: 60,000. */
   readonly trialMs?: number | undefined
   /**
-   * Says whether the version still works, without starting it. It is called after the trial, again and again until the probation is
-   * over. If it throws, rejects or returns false, the version has failed. It has the time limit of the trial, and needs a sealed network.
+   * A health check that tests the version without starting it. It is called repeatedly after the trial, until the probation is over. If it
+   * throws, rejects or returns false, the version has failed. It has the time limit of the trial, and needs a sealed network.
    */
   readonly check?: ((trial: Trial) => unknown) | undefined
-  /** How long `check` has to succeed, unless the version was deployed with a time of its own. Default: 30,000. */
+  /** How long `check` must keep succeeding, unless the deploy has set its own `probationMs`. Default: 30,000. */
   readonly probationMs?: number | undefined
   /**
-   * Asks each deploy to include the packages that the application needs. A list asks only for the applications with these names.
+   * Asks each deploy to include the npm packages that the application needs. A list limits this to the applications with these names.
    * Default: false.
    */
   readonly packages?: boolean | readonly string[] | undefined
@@ -50,9 +50,9 @@ export const UPDATE_OPTIONS: OptionNames<UpdateOptions> = {
   onProgress: true,
 }
 
-/** A version that has become visible. */
+/** The argument of `trial` and `check`: the version that has become visible. */
 export interface Trial {
-  /** Undefined for files that were in the folder before the first update. */
+  /** The version's id. Undefined for files that were in the folder before the first update. */
   readonly id: OfferId | undefined
   /** The name of the offer. The text comes from a peer. */
   readonly name: string
@@ -71,9 +71,9 @@ export interface Trial {
 /** A step of an update. */
 export interface Update {
   /**
-   * `waiting`: for its turn, or the offer may be only a part of a version, or conflicts with another one. `full`: it waits for disk space.
-   * `returning`: the trial has failed, and Lyre rolls back to the previous version. `outdated`: there is a
-   * newer version, here or on offer, or the rollout has stopped. The last step is `done`, `failed` or `outdated`.
+   * `waiting`: the machine waits for its turn, or the offer may be incomplete or conflicts with another one. `full`: it waits for disk
+   * space. `returning`: the trial has failed, and Lyre rolls back to the previous version. `outdated`: there is a newer version, here or on
+   * offer, or the rollout has stopped. The last step is `done`, `failed` or `outdated`.
    */
   readonly state:
     | 'fetching'
@@ -97,12 +97,12 @@ export interface Update {
   readonly putAside?: readonly PutAside[] | undefined
 }
 
-/** A file or folder that Lyre did not write, and that is no part of the visible version. Lyre never deletes it. */
+/** A local file or folder that is not part of the visible version, and was moved to a backup folder. Lyre never deletes it. */
 export interface PutAside {
   /** Where it was, relative to `to`. */
   readonly name: string
   /** Where it is now. */
   readonly path: string
-  /** Why, as a short human-readable sentence. */
+  /** Why it was moved, as a short human-readable sentence. */
   readonly reason?: string | undefined
 }

@@ -1,4 +1,4 @@
-// Pristine copies of the published versions. No program runs from them, so they can share hard links, and they are served to peers.
+// Pristine copies ("originals") of published versions, which are served to peers. No program runs from them, so they can share hard links.
 
 import { concatenate } from '../../../../protocol/base/bytes.ts'
 import { sortOutPlain } from '../../../../protocol/files/file-names.ts'
@@ -40,7 +40,7 @@ export class Originals {
     return (await this.#root.store.stat(this.folderOf(version))) !== undefined
   }
 
-  /** Makes the folder for a fetch, with copies of the files in these release folders that may be right. The fetch checks them. */
+  /** Creates the folder for a version's originals, seeded with files of the right size from `releaseFolders`. The fetch verifies them. */
   async begin(
     version: Version,
     { files }: Manifest,
@@ -60,7 +60,7 @@ export class Originals {
         return await disk.chmod(to, USUAL_MODES.file)
       }
     }
-    // The fetch brings each file that cannot be copied, and reports its own errors.
+    // Ignore copy errors, because the fetch downloads those files, and reports its own errors.
     await forEachAtOnce(files, (file) => copy(file).catch(() => undefined))
   }
 
@@ -77,7 +77,7 @@ export class Originals {
   async manifestOf(version: Version): Promise<Uint8Array | undefined> {
     const stored = await this.#readManifest(version)
     if (stored !== undefined) return stored
-    // A release folder that was changed or removed gives no manifest, and peers have to send it.
+    // Rebuilding fails if the release folder was changed or removed. Peers then have to send the manifest.
     const rebuilt = await this.#rebuildManifest(version).catch(() => undefined)
     // Save the result, because rebuilding reads all large files.
     if (rebuilt !== undefined) {
@@ -89,7 +89,7 @@ export class Originals {
     return rebuilt
   }
 
-  /** The pieces of a version that are here. Only read() verifies their content. */
+  /** Finds the pieces of a version that this machine can serve. Their content is verified only when read() is called. */
   async serve(version: Version): Promise<Served | undefined> {
     const { store } = this.#root
     const manifest = await this.manifestOf(version)
@@ -132,7 +132,7 @@ export class Originals {
     return encoded && this.#isOf(version, encoded) ? encoded : undefined
   }
 
-  /** The record of a release folder has the entries in the order of the manifest. It lacks what the publisher has left out. */
+  /** Rebuilds a manifest from the release folder's write record, which has the same order but lacks the entries that were left out. */
   async #rebuildManifest(version: Version): Promise<Uint8Array | undefined> {
     const { store, seriesPrefix } = this.#root
     const folder = this.#root.at(nameOf(version))

@@ -2,7 +2,7 @@
 
 import { type Disk, forEachAtOnce } from '../../kit.ts'
 
-/** Fields of /proc/PID/stat, counted from the one after the name of the process. */
+/** Indexes of fields in /proc/PID/stat, where 0 is the first field after the process name. */
 const FIELDS = { parent: 1, start: 19 }
 
 /** Another process. */
@@ -16,13 +16,13 @@ export interface Program {
   readonly words: readonly string[]
   /** Its working folder, its executable and its open files, as real paths. */
   readonly paths: readonly string[]
-  /** Its arguments as absolute paths. Node.js and Python do not keep their script open. */
+  /** Its arguments, resolved as absolute paths. Needed because Node.js and Python do not keep their script open. */
   readonly arguments: readonly string[]
 }
 
 /** All processes but this one. */
 export async function listPrograms(disk: Disk): Promise<Program[]> {
-  // Processes end at any moment, and those of other users hide their files.
+  // Ignore all errors, because a process can end at any moment, and the files of other users' processes are hidden.
   const read = (path: string): Promise<string> => disk.readFile(path, 'utf8').catch(() => '')
   const follow = (path: string): Promise<string> => disk.readlink(path).catch(() => '')
   const list = (path: string): Promise<string[]> => disk.readdir(path).catch(() => [])
@@ -39,21 +39,21 @@ export async function listPrograms(disk: Disk): Promise<Program[]> {
   await forEachAtOnce(pids, async (pid) => {
     const folder = `/proc/${pid}`
     const line = await read(`${folder}/cmdline`)
-    // Threads of the kernel and processes that have ended have no arguments.
+    // Skip this process, and those with an empty command line: kernel threads and processes that have ended.
     if (pid === own || line === '') return
     const id = `${boot.trim()} ${pid} ${(await statOf(pid))[FIELDS.start]}`
     const cwd = await follow(`${folder}/cwd`)
     const paths = [cwd, await follow(`${folder}/exe`)]
     for (const fd of await list(`${folder}/fd`)) paths.push(await follow(`${folder}/fd/${fd}`))
     const resolved = line.split('\0').map((word) => disk.path.resolve('/', cwd, word))
-    // A program that has set its title has one word with spaces.
+    // Split a single argument at spaces, because that is how a program that has set its title appears.
     const words = line.split(/\0[^\0]/.test(line) ? '\0' : /[ \0]/).filter(Boolean)
     programs.push({ id, pid, isAncestor: ancestors.has(pid), words, paths, arguments: resolved })
   })
   return programs
 }
 
-/** Whether one of some paths is this one, or lies below it. */
+/** Whether any of `paths` is `folder` or lies below it. */
 export function leadsInto(paths: readonly string[], folder: string): boolean {
   return paths.some((path) => path === folder || path.startsWith(`${folder}/`))
 }

@@ -43,13 +43,13 @@ export async function buildReleaseFolder(
   { plan, originals, outgoing, leftOut }: BuildInput,
 ): Promise<Map<string, unknown>> {
   const { store, disk, seriesPrefix } = root
-  // Other users must not get in while entries change their owners.
+  // Create the folder owner-only, so that other users cannot get in while its entries change owners.
   await disk.mkdir(folder, OWNER)
   const releaseFolder = await ReleaseFolder.of(store, folder, seriesPrefix)
   const attributes = new AttributeWriter(store, folder, seriesPrefix)
   const own = await disk.lstat(folder)
   const unsynced: string[] = []
-  /** Modes that would keep the owner from writing or syncing an entry. */
+  /** Final modes, by path, that are applied last because they would keep the owner from writing or syncing the entry. */
   const lateModes = new Map<string, number>()
   const finish = async (
     state: EntryState,
@@ -156,7 +156,7 @@ export async function restoreReleaseFolder(
   }
 }
 
-/** The mode that the operator has given the former entry, or else the last one from the publisher. */
+/** The mode for a new entry: the one that the operator gave the entry it replaces, or else the publisher's last one. */
 function modeOf(
   state: EntryState,
   former: Ownership | undefined,

@@ -54,7 +54,7 @@ export interface IncomingVersion {
   readonly overwrite: boolean
 }
 
-/** The release folders of one install root. Lock it first. */
+/** Manages the release folders of one install root. The install root must be locked first. */
 export class ReleaseFolders {
   readonly #versions: VersionStore
   readonly #root: InstallRoot
@@ -86,7 +86,7 @@ export class ReleaseFolders {
     return (await this.has(linked)) ? linked : undefined
   }
 
-  /** Moves to the shared data what the program of such a version has saved over its links. The next version needs that at its start. */
+  /** After an operator's manual switch, moves files that were saved over data symlinks into the shared data, for the next version. */
   async gatherLinkedByHand(state: UpdateState): Promise<void> {
     const linked = await this.linkedByHand(state)
     if (state.current === undefined || linked === undefined) return
@@ -96,7 +96,7 @@ export class ReleaseFolders {
     }
   }
 
-  /** A process that runs a former version in place of this one. @param before the processes from before its trial. */
+  /** Finds a process that runs a former version instead of `visible`. @param before the processes from before the trial. */
   findStale(visible: Version, before: readonly Program[]): Promise<Program | undefined> {
     return findStaleProgram(this.#root, this.#former, nameOf(visible), before)
   }
@@ -106,7 +106,7 @@ export class ReleaseFolders {
     return summaryOf(await this.#plan(state, incoming, await this.#outgoingFor(state, incoming)))
   }
 
-  /** Brings back the shipped entries that the visible release folder lacks. @param announce called before that, if there are any. */
+  /** Restores shipped entries that are missing from the visible release folder. @param announce called first, if there are any. */
   async restore(
     state: UpdateState,
     incoming: IncomingVersion,
@@ -150,8 +150,8 @@ export class ReleaseFolders {
   }
 
   /**
-   * Runs the trial of a switch, and watches the outgoing release folder. The program that the trial stops may save a file there by an
-   * atomic rename, and its successor needs that file at once. If a move fails, tidy() repeats it.
+   * Runs the trial of a switch while watching the outgoing release folder for saved files. The old program may save one by atomic rename as
+   * it stops, and the new program needs it at once. If a move fails, tidy() retries it.
    */
   async followSaves<Result>(state: UpdateState, trial: () => Promise<Result>): Promise<Result> {
     const [outgoing, visible] = [outgoingIn(state), visibleIn(state)]
@@ -173,7 +173,7 @@ export class ReleaseFolders {
       isDue = true
       work = work.then(async () => {
         isDue = false
-        // Only the entries with known names are watched, as in a deploy.
+        // Use the rules for a deploy, because only the data paths and carried entries are watched.
         const collecting = this.#collect(state, shared, { from, to, kind: 'deploy' })
         // Uses the same task name as tidy(), so that a successful retry there clears the failure.
         await this.#root.bestEffort.attempt(`clean up ${from.folder}`, collecting)
@@ -186,7 +186,7 @@ export class ReleaseFolders {
           if (one === undefined || names.has(`${folder}/${one}`)) void collect()
         })
       } catch {
-        // The folder is absent, or the system has no more watchers. tidy() collects these files.
+        // Ignore a missing folder or a lack of watchers, because tidy() collects these files later.
         return []
       }
     })
@@ -200,8 +200,8 @@ export class ReleaseFolders {
   }
 
   /**
-   * Makes a clean release folder of a version, and changes nothing that is visible. @throws IncompleteFetchError if local entries are in
-   * the way.
+   * Builds a clean release folder for a version, without changing anything visible.
+   * @throws IncompleteFetchError if local entries are in the way.
    */
   async build(state: UpdateState, incoming: IncomingVersion): Promise<PlanSummary> {
     const root = this.#root
@@ -239,7 +239,7 @@ export class ReleaseFolders {
     return summaryOf(plan)
   }
 
-  /** Removes the temporary files of a build that no switch follows. It never rejects. */
+  /** Removes the temporary files of an abandoned build. It never rejects. */
   async removeTempFiles(): Promise<void> {
     const root = this.#root
     const names = await root.bestEffort.attempt(`list ${root.path}`, root.disk.readdir(root.path))
@@ -262,7 +262,7 @@ export class ReleaseFolders {
       outgoing && (await this.has(outgoing))
         ? await this.#releaseFolderOf(nameOf(outgoing))
         : undefined
-    // Nothing that the failed version has done may keep the previous one from starting.
+    // In a rollback, the steps are best-effort, so that nothing the failed version did keeps the previous one from starting.
     const attempt = (task: string, act: Promise<unknown>): Promise<unknown> =>
       isReturn ? bestEffort.attempt(task, act) : act
     await attempt('move the data', this.#shareData(state, from, to))
@@ -283,7 +283,7 @@ export class ReleaseFolders {
     await versions.finishSwitch(visible, outgoing)
     if (to === undefined) return
     const [data, carried] = [new DataPaths(state.data), new DataPaths(state.carried)]
-    // A full disk must not hold up the version for these steps.
+    // The remaining steps are best-effort, so that a full disk does not block the version.
     if (pending !== undefined) {
       await bestEffort.attempt(
         'bring back local files',
@@ -298,9 +298,9 @@ export class ReleaseFolders {
   }
 
   /**
-   * Collects what programs have written into former release folders, and removes what no version needs. It never rejects: what cannot be
-   * moved or removed is reported as a failed step, and stays until the next call.
-   * @param coming a version whose originals stay.
+   * Collects files that programs have written into former release folders, and removes what no version needs. It never rejects: anything
+   * that cannot be moved or removed is reported as a failed step, and stays until the next call.
+   * @param coming a version that is about to be installed, whose originals are kept.
    */
   async tidy(state: UpdateState, coming?: Version): Promise<void> {
     await this.#root.bestEffort.attempt(`clean up ${this.#root.path}`, this.#tidy(state, coming))
@@ -347,7 +347,7 @@ export class ReleaseFolders {
 
   /** Moves files that a program has saved in a former release folder to the visible one. */
   async #collect(state: UpdateState, shared: SharedData, sides: Sides): Promise<void> {
-    // If both programs have saved a file, that of the visible version stays.
+    // Gather the visible folder last, so that its copy wins if the programs of both versions have saved a file.
     if (await shared.gather(sides.from, false)) await shared.gather(sides.to, true)
     const local = this.#localFiles({ ...state, pending: undefined }, sides)
     await local.find()
@@ -418,8 +418,8 @@ export class ReleaseFolders {
   }
 
   /**
-   * Moves entries in `TO` that block the new version into the outgoing release folder, or to `aside` if that release folder already has the
-   * name.
+   * Moves entries in `TO` that block the new version into the outgoing release folder. An entry whose name is taken there goes to `aside`
+   * instead.
    */
   async #takeOver(key: string, outgoing: Version, names: readonly string[]): Promise<void> {
     const { disk, store, to, seriesPrefix } = this.#root
@@ -469,7 +469,7 @@ function summaryOf({ moved, before, data, shared, carried }: Plan): PlanSummary 
   return { moved, before, data, shared, carried }
 }
 
-/** Throws the error of a rename, with its cause if the folder can never be renamed. */
+/** Rethrows the error of a rename, as a UsageError with advice if the folder can never be renamed. */
 function refuseFixed(path: string, cause: unknown): never {
   const reasons = new Map<unknown, string>([
     [

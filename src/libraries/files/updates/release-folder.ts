@@ -1,4 +1,4 @@
-// The release folder from which a program runs. Its local entries are those that Lyre did not write, or that have changed.
+// Inspects a release folder, from which a program runs. Its "local" entries are those that Lyre did not write, or that have changed.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { type DiskStats, forEachAtOnce } from '../../kit.ts'
@@ -18,16 +18,16 @@ import { DATA, linkTo, OWN_PREFIX, placeOf, TEMP_LINK } from './install-root.ts'
 
 const COPIES = `${OWN_PREFIX}copies`
 
-/** A local entry. A folder stands for all that is in it, and a SQLite database for its sidecar files. */
+/** A local entry. A folder's entry covers its contents, and a SQLite database's entry covers its sidecar files. */
 export interface LocalEntry {
   readonly name: string
   readonly stats: DiskStats
-  /** False for a database of the version that is local only because it has sidecar files. */
+  /** False for an unchanged shipped database, which counts as local only because it has sidecar files. */
   readonly isChanged: boolean
   readonly hasSidecars: boolean
 }
 
-/** The kind, owner and mode of an entry. Entries share these objects, because all their stats would take much memory. */
+/** The kind, owner and mode of an entry. Equal objects are shared between entries, because full stats would take too much memory. */
 export interface Ownership extends Pick<DiskStats, 'mode' | 'uid' | 'gid'> {
   readonly kind: 'file' | 'folder' | 'other'
 }
@@ -36,15 +36,15 @@ export interface Ownership extends Pick<DiskStats, 'mode' | 'uid' | 'gid'> {
 export interface Contents {
   readonly entries: ReadonlyMap<string, Ownership>
   readonly locals: readonly LocalEntry[]
-  /** The links of Lyre, each with the folder of the install root into which it leads. */
+  /** Maps each of Lyre's symlinks to the folder of the install root that it points into. */
   readonly links: ReadonlyMap<string, string>
-  /** Sidecar files beside such links. A program that has opened its database before the move may still use them. */
+  /** SQLite sidecar files next to one of Lyre's symlinks. A program that opened its database before the move may still use them. */
   readonly strays: readonly string[]
 }
 
 /** The options of scan(). */
 export interface ScanOptions {
-  /** Whether to list the entries of a local folder in place of the folder. */
+  /** Whether to descend into a local folder and list its entries, instead of listing the folder as one entry. */
   enters(name: string): boolean | Promise<boolean>
   /** Whether to treat an entry as local even if Lyre wrote it. */
   isKept?(name: string, stats: DiskStats): boolean | Promise<boolean>
@@ -63,7 +63,7 @@ export class ReleaseFolder {
   readonly #series: string
   readonly #tops: readonly string[] | undefined
 
-  /** The folder need not exist. @param tops the names at its top that belong to the release folder. Default: all. */
+  /** Loads a release folder, which need not exist. @param tops the top-level names that belong to it. Default: all. */
   static async of(
     store: FileStore,
     folder: string,
@@ -89,7 +89,7 @@ export class ReleaseFolder {
     return this.inspector.pathOf(name)
   }
 
-  /** Whether its version has an entry of this name. */
+  /** Whether the published version contains an entry with this name. */
   isShipped(name: string): boolean {
     return ['file', 'folder', 'link'].some((kind) => this.record.statesOf(name, kind).length > 0)
   }
@@ -100,7 +100,7 @@ export class ReleaseFolder {
     return stats !== undefined && (await this.#isOurs(name, stats, { isQuick: true }))
   }
 
-  /** The folders in which Lyre has made links to the data, also to paths that are no longer data paths. */
+  /** The parent folders of Lyre's symlinks to the data, including symlinks for former data paths. */
   foldersAboveData(): Set<string> {
     const linked = this.record.names().filter((name) => this.wasLinked(name))
     return new Set(linked.flatMap(foldersAbove))
@@ -118,14 +118,14 @@ export class ReleaseFolder {
     return (await orUnreachable(tag)) !== undefined
   }
 
-  /** The folder of the install root into which an entry leads, if it is a link of Lyre. */
+  /** The folder of the install root that an entry points into, if it is one of Lyre's symlinks. */
   async placeOf(name: string, stats: DiskStats): Promise<string | undefined> {
     if (!stats.isSymbolicLink()) return undefined
     if (name.endsWith(TEMP_LINK)) return TEMP_LINK
     return placeOf(name, (await orAbsent(this.#store.disk.readlink(this.pathOf(name)))) ?? '')
   }
 
-  /** Identifies what a file or link holds. */
+  /** A fingerprint of an entry's content: a file's hash, or a link's target. Undefined for other entries. */
   async contentOf(name: string): Promise<string | undefined> {
     const store = this.#store
     const path = this.pathOf(name)
@@ -136,15 +136,15 @@ export class ReleaseFolder {
   }
 
   /**
-   * The content hashes, by name, of local entries that another release folder also has. They can safely be deleted with this release
-   * folder.
+   * The content hashes, by name, of local entries that also exist in another release folder. These entries need no backup when this folder
+   * is deleted.
    */
   async readCopies(): Promise<Map<string, unknown>> {
     const list = await readList<[string, unknown]>(this.#store.disk, this.pathOf(COPIES))
     return new Map(list.filter(Array.isArray) as [string, unknown][])
   }
 
-  /** Saves the list for readCopies(). It is static, so that no record has to be loaded. */
+  /** Saves the list that readCopies() returns. It is static, so that the folder's write record need not be loaded. */
   static async writeCopies(
     store: FileStore,
     folder: string,

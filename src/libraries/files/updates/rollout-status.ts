@@ -10,7 +10,7 @@ export class Answers {
   /** The part of the answer that cannot be derived from the stored state. */
   #last: Answer | undefined
 
-  /** @param state as an earlier run has left it. */
+  /** @param state the stored state from an earlier run. */
   constructor({ pending, current }: UpdateState) {
     const mark = (pending?.version ?? current)?.release?.mark
     if (mark !== undefined) this.handleOffer(mark)
@@ -21,7 +21,7 @@ export class Answers {
     if (mark !== this.#last?.mark) this.#last = { mark, state: 'waiting' }
   }
 
-  /** The program does not accept a release. */
+  /** Records that the program's `accept` has rejected a release. */
   refuse(mark: string, from: string): void {
     const reason = `it accepts no offer of ${from}: see --from of its lyre fetch, and --name here`
     this.#last = { mark, state: 'refused', reason }

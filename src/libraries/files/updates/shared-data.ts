@@ -1,4 +1,4 @@
-// The data of the application. It exists once, in the folder `data` of the install root, and each release folder has symlinks to it.
+// Manages the application's data. It exists once, in the folder `data` of the install root, and each release folder has symlinks to it.
 // SQLite resolves symlinks first, so the sidecar files of a database are beside the real file.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
@@ -27,7 +27,7 @@ import {
 import { CURRENT, DATA, type InstallRoot, linkTo } from './install-root.ts'
 import type { ReleaseFolder } from './release-folder.ts'
 
-/** A temporary hard link to a saved file, which is then renamed into the data. */
+/** The name of a temporary hard link to a saved file. The link is then renamed into the folder `data`. */
 const TEMP_SAVE = 'save.draft'
 
 /** Initial data: a shipped file at a data path, and the path of its temporary copy. */
@@ -43,11 +43,11 @@ export function bareName(path: string): string {
 
 /** A set of data paths. A folder may end with `/`. */
 export class DataPaths {
-  /** The paths, except those that another one covers. */
+  /** The paths, without those that lie inside another one or are its SQLite sidecar files. */
   readonly paths: readonly string[]
-  /** The same paths without a trailing `/`. */
+  /** `paths` without their trailing `/`. */
   readonly names: ReadonlySet<string>
-  /** The folders that contain them. */
+  /** All parent folders of the paths. */
   readonly above: ReadonlySet<string>
 
   constructor(paths: readonly string[] = []) {
@@ -77,7 +77,7 @@ export class SharedData {
   readonly #data: DataPaths
   readonly #folder: string
   /**
-   * Stamps of the files taken from an outgoing release folder. A later save by its program overwrites them, as it would without versions.
+   * Stamps of the files gathered from an outgoing release folder. If its program saves one again, it is overwritten without a backup.
    */
   readonly #lateSaves = new Map<string, string>()
 
@@ -91,9 +91,9 @@ export class SharedData {
 
   /**
    * Moves the entries that a release folder has at the data paths into the shared folder `data`.
-   * @param isInUse false for an outgoing or former release folder. It has newer data only where its program has replaced a symlink by a
+   * @param isInUse false for an outgoing or former release folder, which has newer data only where its program has replaced a symlink by a
    * file.
-   * @returns whether there was anything.
+   * @returns whether anything was moved.
    */
   async gather(releaseFolder: ReleaseFolder, isInUse: boolean): Promise<boolean> {
     const { store, disk } = this.#root
@@ -105,7 +105,7 @@ export class SharedData {
       if (stats === undefined || (await releaseFolder.placeOf(name, stats)) !== undefined) return
       if (await leadsTo(disk, to, from)) return
       const isMerged = stats.isDirectory() && (await store.stat(to))?.kind === 'folder'
-      // Some of its entries were data before the folder was.
+      // Merge the folder entry by entry, because some of its entries became data paths before the folder did.
       if (isMerged && !releaseFolder.wasLinked(name)) {
         const inside = await disk.readdir(from)
         for (const one of inside) {
@@ -113,7 +113,7 @@ export class SharedData {
         }
         merged.push(name)
       } else {
-        // If the disk refuses a hard link, two renames do the same, and report their own errors.
+        // If the disk refuses the hard link, fall back to two renames, which report their own errors.
         const isReplaced = await this.#replaceFile(name, from, isInUse).catch(() => false)
         if (!isReplaced) await this.#backups.clear(this.#folder, name, REASONS.earlier, from)
         if (!isInUse) this.#lateSaves.set(name, stampOf(stats))
@@ -165,7 +165,7 @@ export class SharedData {
     } else await this.#backups.clear(this.#folder, name, REASONS.retired)
   }
 
-  /** Beside the data, adds a symlink for each entry of the visible version, so that relative links in the data resolve. */
+  /** Adds symlinks in the folder `data` to the visible version's neighboring entries, so that relative links in the data resolve. */
   async addLinksToCurrent(
     visible: ReleaseFolder,
     isWanted: (name: string) => boolean,
@@ -183,7 +183,7 @@ export class SharedData {
     }
   }
 
-  /** Removes links of addLinksToCurrent(). */
+  /** Removes the symlinks from addLinksToCurrent() for which `isRemoved` returns true. */
   async removeLinksToCurrent(isRemoved: (name: string) => boolean): Promise<void> {
     const { disk } = this.#root
     for (const folder of this.#data.above) {
@@ -239,13 +239,13 @@ export class SharedData {
       for (const initial of initialFiles)
         if (await store.stat(initial.tempPath)) copied.push(initial)
       if (copied.length === 0 || !(await isFree(name))) continue
-      // If some temporary files are gone, an interrupted call has already moved their sidecar files here, and those must stay.
+      // Back up old sidecar files only on the first attempt. If temporary files are gone, an interrupted call has already moved ours here.
       if (copied.length === initialFiles.length)
         await this.#backups.clear(this.#folder, name, REASONS.earlier)
       for (const { file, tempPath } of copied) {
         const path = this.#pathOf(file.name)
         await copyOwner(disk, tempPath, await disk.lstat(dirname(path)))
-        // The running program may have made the file meanwhile.
+        // Check again, because the running program may have created the file meanwhile.
         if ((await store.stat(path)) === undefined) await disk.rename(tempPath, path)
         changed.add(dirname(path))
       }
@@ -259,8 +259,8 @@ export class SharedData {
   }
 
   /**
-   * Creates the symlinks from a release folder to the data, and copies owner and mode from the release folder to the parent folders of the
-   * data.
+   * Creates the symlinks from a release folder to the data. The data's parent folders get the owner and mode of their counterparts in the
+   * release folder.
    */
   async link(releaseFolder: ReleaseFolder): Promise<void> {
     const { store, disk } = this.#root
@@ -347,7 +347,7 @@ export class SharedData {
     await disk.sync(disk.path.dirname(path))
   }
 
-  /** The folder gets the owner of its parent, who would otherwise have created it. */
+  /** Creates a data folder with the same owner as its parent folder, since that user would otherwise have created it. */
   async #makeFolder(name: string, mode?: number): Promise<void> {
     const { disk } = this.#root
     const path = this.#pathOf(name)

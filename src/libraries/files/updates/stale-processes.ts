@@ -1,12 +1,12 @@
-// Finds out whether a former version still runs after a trial. A process manager such as pm2 resolves the link to the application
-// once, and starts the program from that folder ever after.
+// Finds out whether a former version still runs after a trial. That happens with a process manager such as pm2, which resolves the
+// application's symlink once and keeps starting the program from the old folder.
 
 import type { FormerReleaseFolders } from './former-release-folders.ts'
 import { orUnreachable } from './fs-helpers.ts'
 import type { InstallRoot } from './install-root.ts'
 import { leadsInto, listPrograms, type Program } from './process-list.ts'
 
-/** Other programs with a file of the version among their arguments, such as an editor or nginx, do not run its code. */
+/** Programs that run their argument as code. Others that name a file of the version, such as an editor or nginx, are ignored. */
 const INTERPRETER = /^(?:node|nodejs|bun|deno|python|ruby|perl|php|java|dotnet|lua)[\d.]*(?: |$)/
 const SHELL = /^(?:(?:a|ba|da|z)?sh|busybox)(?: |$)/
 
@@ -18,8 +18,8 @@ interface Origin {
 }
 
 /**
- * A process that runs from a former release folder, if the trial has started it there, or if none runs from the visible release folder. So
- * a program may finish its work beside its successor.
+ * Finds a process that runs from a former release folder. It counts only if the trial started it, or if no process runs from the visible
+ * folder, so that an old program may finish its work beside its successor.
  * @param before the processes from before the trial.
  */
 export async function findStaleProgram(
@@ -53,7 +53,7 @@ export async function findStaleProgram(
     const real = script
       ? await orUnreachable(root.disk.realpath(resolve('/', cwd ?? '', script)))
       : undefined
-    // The path of a script that was started through the link leads to the visible version by now.
+    // Prefer the recorded folder, because the path of a script that was started through the symlink now leads to the visible version.
     const releaseFolder =
       releaseFolderOf(executable) ??
       (releaseFolderOf(real) && (users.get(id) ?? releaseFolderOf(real)))

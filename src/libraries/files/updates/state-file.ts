@@ -1,4 +1,4 @@
-// The stored form of the state of updates.
+// Encodes and decodes state.json, which holds the update state of an install root.
 
 import { readAncestry } from '../../../../protocol/files/ancestry.ts'
 import { groupOfOffer } from '../../../../protocol/files/files.ts'

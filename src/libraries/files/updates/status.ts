@@ -7,23 +7,23 @@ import { shortId } from '../display-names.ts'
 import type { ManualChange } from './manual-change-watcher.ts'
 import type { Update } from './options.ts'
 
-/** A wait is reported only after this time, which lets a publisher finish a file or come back. */
+/** How long an update may wait before that is reported. The delay lets a publisher finish a file or come back. */
 const WAITING_MS = 60_000
-/** A machine without a version reports that only after this time, which lets peers with another version answer. */
+/** How long a machine may have no version before that is reported. The delay lets peers with another version answer. */
 const NO_VERSION_MS = 10_000
 const NAMES_MAX = 5
 
-/** The updates of one call of updates(). */
+/** Reports the installed versions and the problems for one call of updates(). */
 export class UpdatesStatus {
   readonly #scope: Scope
-  /** By the folder of their series. */
+  /** The short id of each installed version, by the name of its install root. */
   readonly #versions = new Map<string, string>()
 
   constructor(scope: Scope) {
     this.#scope = scope
   }
 
-  /** Creates the status reporter for one series. @param state as an earlier run has left it. */
+  /** Creates the status reporter for one series. @param state the stored state from an earlier run. */
   of(rootName: string, state: UpdateState): FolderStatus {
     return new FolderStatus(this.#scope, rootName, state, (id) => {
       if (id === undefined || !/^[\da-f]+$/.test(id)) return
@@ -54,7 +54,7 @@ export class FolderStatus {
     this.#showStoredFailure(state)
   }
 
-  /** @param isIdle whether the machine only waits for its turn, or does not want the version. */
+  /** Reports a step of an update. @param isIdle whether the machine only waits for its turn, or does not want the version. */
   handleUpdate(
     { state, id, name, has, error, putAside = [] }: Update,
     { stored, isIdle }: { readonly stored: UpdateState; readonly isIdle: boolean },
@@ -79,7 +79,7 @@ export class FolderStatus {
     })
   }
 
-  /** @param failures of the steps that have not held up an update. */
+  /** Reports failed best-effort steps. @param failures their messages. An empty list clears the problem. */
   handleFailedSteps(name: string, [first, ...others]: readonly string[]): void {
     const topic = this.#topic
     if (first === undefined) this.#scope.clear('update-step-failed', topic)
@@ -90,7 +90,7 @@ export class FolderStatus {
     }
   }
 
-  /** @param change undefined if the active version is the installed one. */
+  /** Reports a manual change to the active version. @param change undefined clears the problem. */
   handleManualChange({ name, current }: UpdateState, change: ManualChange | undefined): void {
     const topic = this.#topic
     if (change === undefined) this.#scope.clear('update-replaced', topic)
@@ -103,7 +103,7 @@ export class FolderStatus {
     }
   }
 
-  /** @param conflict undefined if the last offer has none. */
+  /** Reports two offered versions of which neither replaces the other. @param conflict undefined clears the problem. */
   handleConflict(
     conflict: { readonly name: string; readonly ids: readonly string[] } | undefined,
   ): void {
@@ -115,7 +115,7 @@ export class FolderStatus {
     this.#scope.note('update-conflict', text, { subject: conflict.name, topic: this.#topic })
   }
 
-  /** @param stopped the release that a machine without any version may not take, if there is one. */
+  /** Reports that this machine has no version. @param stopped the stopped release that it may not take. Undefined clears the problem. */
   handleNoVersion(stopped: OfferValue | undefined): void {
     const topic = `${this.#topic} void`
     if (stopped === undefined) this.#scope.clear('update-waiting', topic)
@@ -164,7 +164,7 @@ export class FolderStatus {
     this.#scope.note('update-unfinished', text, { subject: name, topic })
   }
 
-  /** @returns whether a version after the current one has failed. */
+  /** Reports the last stored failure, unless it is older than the current version. @returns whether it was reported. */
   #showStoredFailure({ name, current, failed }: UpdateState): boolean {
     const last = failed.at(-1)
     if (last === undefined || last.at < (current?.at ?? 0)) return false

@@ -1,4 +1,4 @@
-// Finds out whether the visible version works: the trial starts it, and the check has to succeed until its probation is over.
+// Tests the visible version: `trial` starts it, and `check` must then keep succeeding until the probation is over.
 
 import { PROBATION_MS } from '../../../../protocol/files/releases.ts'
 import { onAbort, pause, type Scope, TimeoutError } from '../../kit.ts'
@@ -10,7 +10,7 @@ const CHECK_INTERVAL_MS = 2_000
 /** The dependencies of a trial. */
 export interface TrialContext {
   readonly options: UpdateOptions
-  /** Its closing interrupts the trial. */
+  /** Closing this scope interrupts the trial. */
   readonly scope: Scope
 }
 
@@ -21,7 +21,7 @@ export function triesVersions({ trial, check }: UpdateOptions): boolean {
 
 /**
  * Runs the trial and the probation. After a rollback, the version is checked only once.
- * @param probationMs that of the release, if the version is one.
+ * @param probationMs the release's probation time, if the version was deployed.
  * @returns why the version fails, if it does. @throws the reason of the signal, because an interrupted trial has not failed.
  */
 export async function tryVersion(
@@ -36,7 +36,7 @@ export async function tryVersion(
   if (facts.isReturn) return await tryOnce(context, 'check', facts)
   const startedAt = clock.now()
   for (let leftMs = probationMs; ; leftMs = startedAt + probationMs - clock.now()) {
-    // Without a trial, another program needs a moment to start the version.
+    // Pause before the first check too, because without a trial, another program needs a moment to start the version.
     if (leftMs > 0) await pause(clock, Math.min(CHECK_INTERVAL_MS, leftMs), scope.signal)
     const reason = await tryOnce(context, 'check', facts)
     const seconds = Math.round((clock.now() - startedAt) / 1_000)
@@ -45,7 +45,7 @@ export async function tryVersion(
   }
 }
 
-/** Runs a step once, if the options have it. @returns why it fails, if it does. */
+/** Calls `trial` or `check` once, if it is set. @returns why it failed, or undefined if it passed. */
 export async function tryOnce(
   { scope, options }: TrialContext,
   step: 'trial' | 'check',
@@ -54,7 +54,7 @@ export async function tryOnce(
   const { [step]: act, trialMs = TRIAL_MS } = options
   const { signal } = scope
   signal.throwIfAborted()
-  // A scope would also abort the signal of a trial that has passed, and so end a program that was started with it.
+  // Use a plain controller: a scope would also abort the signal after a passed trial, and so end a program started with it.
   const ending = new AbortController()
   const forget = onAbort(signal, () => ending.abort(signal.reason))
   const cancel = scope.after(trialMs, () =>

@@ -17,9 +17,9 @@ const SQLITE_START = 'SQLite format 3\0'
 export interface PlanInput {
   readonly manifest: Manifest
   readonly outgoing: ReleaseFolder
-  /** The data paths of the state. */
+  /** The data paths in the stored state. */
   readonly data: readonly string[]
-  /** The data paths of the release. */
+  /** The data paths that the incoming release declares. */
   readonly named: readonly string[] | undefined
   /** The paths that the release declares to be no longer data. */
   readonly notData: readonly string[] | undefined
@@ -36,11 +36,11 @@ export interface Plan {
   readonly written: readonly EntryState[]
   /** The entries of the outgoing release folder, with the owners and modes that the operator gave them. */
   readonly former: ReadonlyMap<string, Ownership>
-  /** Changed files and links that the version leaves alone. */
+  /** Locally changed files and links that the new version does not change. They are copied into the new release folder. */
   readonly copied: readonly LocalEntry[]
-  /** Changed databases and folders that it leaves alone. They move, because a copy of one in use would be damaged. */
+  /** Locally changed databases and folders that the new version does not change. They are moved, because a live copy could be corrupt. */
   readonly moved: readonly string[]
-  /** Local entries that have the content of the version already. */
+  /** Local entries whose content already equals that in the new version. */
   readonly same: readonly string[]
   /** Local entries that the version would replace. */
   readonly inTheWay: readonly string[]
@@ -53,7 +53,7 @@ export interface Plan {
   readonly carried: DataPaths
 }
 
-/** Compares the outgoing release folder with its record, and with the version. */
+/** Compares the outgoing release folder with its write record, and with the incoming version. */
 export async function planReleaseFolder(store: FileStore, input: PlanInput): Promise<Plan> {
   const { manifest, outgoing, inherits } = input
   const shipped = statesOf(store, manifest, outgoing)
@@ -72,7 +72,7 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
     if (outgoing.record.statesOf(name, kind).some((state) => state.content === content)) continue
     for (const one of [...foldersAbove(name), name]) renewed.add(one)
   }
-  // A damaged state has lost the data paths, but the release folder has their links.
+  // Also derive the data paths from the release folder's symlinks, because a damaged state may have lost them.
   const linked = [...links].flatMap(([name, place]) => (place === DATA ? [name] : [])).sort()
   const before = new DataPaths([...linked, ...input.data])
   const known = new DataPaths([...before.paths, ...named.paths])

@@ -1,4 +1,4 @@
-// Follows the offers of one series for one folder: runs the steps that its state machine chooses, and reports them.
+// Updates one folder from the offers of one series: runs the steps that `UpdateMachine` chooses, and reports them.
 
 import { UNFINISHED } from '../../../../protocol/files/debounce.ts'
 import {
@@ -34,7 +34,7 @@ import type { VersionStore } from './version-store.ts'
 /** The release was stopped, or its publisher has left, while the machine fetched it. */
 class RolloutHaltedError extends Error {}
 
-/** The version that the events are about. */
+/** The version that the reported `Update` events refer to. */
 type Subject = Pick<Update, 'id' | 'name' | 'from' | 'offer'>
 
 /** The optional fields of a report. */
@@ -43,11 +43,11 @@ interface Details extends Partial<Pick<Update, 'error' | 'putAside'>> {
   readonly verdict?: Verdict | undefined
 }
 
-/** What an updater needs from its call of updates(). The closing of the scope ends all work. */
+/** What an updater needs from its updates() call. Closing the scope ends all work. */
 export interface UpdaterContext extends AnnouncerContext {
-  /** `to` is absolute. */
+  /** The options of updates(), with `to` as an absolute path. */
   readonly options: UpdateOptions
-  /** The path of the folder with the versions. */
+  /** The path of the install root. */
   readonly path: string
   readonly status: FolderStatus
   report(update: Update): void
@@ -110,7 +110,7 @@ export class Updater {
     const { name, from, pending, current } = state
     this.#subject = { id: pending?.version.id ?? '', name, from, offer: undefined }
     this.#answers = new Answers(state)
-    // The lock keeps installVersion() out. If it fails, the next update tries again, and reports why.
+    // Take the lock now, to keep installVersion() out. If that fails, the next update retries, and reports the error.
     this.#claiming = current && versions.lock().catch(() => undefined)
     const { key } = this.state
     if (current !== undefined) context.hub.catalog.learn(key, metadataOf(context.hub, key, current))
@@ -128,12 +128,12 @@ export class Updater {
     return key === state.key ? state : { ...state, key }
   }
 
-  /** Finishes a pending switch, and then turns to the offer. */
+  /** Finishes any pending switch, and then handles `offer`. */
   start(offer?: Offer): void {
     this.#machine.handleOffer(offer)
   }
 
-  /** The program does not accept this version. */
+  /** Tells the publisher of a release that the program's `accept` has rejected it. */
   refuse(offer: Offer): void {
     const { release } = internalsOf(offer).version
     if (release === undefined) return
@@ -154,11 +154,11 @@ export class Updater {
     this.#machine.handleList()
   }
 
-  /** Call it after the scope has closed. */
+  /** Waits for the running work, and unlocks the folder. Call it after the scope has closed. */
   async close(): Promise<void> {
     await this.#work
     this.#versions.unlock()
-    // No handler is called for a version that the node serves. So stop serving this one, because the next updater has to finish it.
+    // Stop serving the unfinished version, so that the next updater gets it: no handler is called for a version that the node serves.
     this.#machine.wanted?.close()
   }
 
@@ -253,7 +253,7 @@ export class Updater {
     )
   }
 
-  /** Reports why an offer is not taken. @throws UsageError if only the user can change that. */
+  /** Reports why an offer is not installed. @throws UsageError if the user has to step in. */
   #decline(offer: Offer, { verdict, rival }: Choice): void {
     const { name, from } = offer
     const report = (state: Update['state'], text?: string): void =>
@@ -278,21 +278,21 @@ export class Updater {
     } else report('outdated', this.#haltOf(offer, verdict))
   }
 
-  /** @throws if the installer has to give up the offer. */
+  /** @throws if the offer is refused, stopped or superseded, so that the installer has to abort. */
   #confirm(offer: Offer): void {
     const halt = this.#haltOf(offer, this.#machine.choose(offer).verdict)
     if (halt !== undefined) throw new RolloutHaltedError(halt)
     if (offer !== this.#machine.wanted) throw endOf(offer)
   }
 
-  /** Why a verdict forbids an offer, if it does. */
+  /** Why the installation of an offer has to stop, if the verdict is `refused` or `held`. */
   #haltOf(offer: Offer, verdict: Verdict): string | undefined {
     const { key, version } = internalsOf(offer)
     if (verdict === 'refused') return this.#context.hub.signatures.refusal(key, version, 'update')
     return verdict === 'held' ? `the rollout of ${offer.name} has stopped` : undefined
   }
 
-  /** Fetches the manifest. Any other offer cancels this, because no publisher knows yet what the machine waits for. */
+  /** Fetches the manifest. Any other offer cancels the wait, because no publisher knows yet which version this machine is waiting for. */
   async #list(offer: Offer): Promise<void> {
     const internals = internalsOf(offer)
     const stored = await this.#versions.manifestOf(internals.version)

@@ -1,4 +1,4 @@
-// Keeps a folder at the latest version of the offers in a group, all or nothing.
+// Implements updates(): keeps a folder at the latest version of the offers in a group, and switches versions atomically.
 
 import { RecentMap } from '../../../../protocol/base/recent-map.ts'
 import {
@@ -36,25 +36,25 @@ import { UpdatesStatus } from './status.ts'
 import { Updater } from './updater.ts'
 import { rootNameOf, rootNamesIn, VersionStore, type VersionsDisk } from './version-store.ts'
 
-/** Bounded, because peers can create any number of offers, and each takes a folder. */
+/** The most series that one updates() call follows, because peers can create any number of offers, and each needs an install root. */
 const SERIES_MAX = 64
 const ACCEPTED_MAX = 1_024
 /** The longest delay that setTimeout() accepts. */
 const TRIAL_MS_MAX = 2 ** 31 - 1
 
-/** The updates from one start of the node until its stop. */
+/** The state of updates() from one start of the node until its stop. */
 interface Run {
   readonly scope: Scope
   readonly status: UpdatesStatus
-  /** By the name of their folder. */
+  /** The updaters, by the name of their install root. */
   readonly updaters: Map<string, Updater>
-  /** The folders whose stored offer the program no longer accepts, by the name of that offer. */
+  /** The install roots whose stored offer the program's `accept` now rejects, by offer name. */
   readonly dormant: Map<string, { readonly rootName: string; readonly state: UpdateState }>
   /** The names of the offers that the program has accepted. */
   readonly accepted: RecentMap<string, true>
-  /** The answers of `accept` that are awaited, by the key of their offer. Only that for the latest version counts. */
+  /** The pending results of `accept`, by offer key. Only the result for the latest version is used. */
   readonly choices: Map<string, Promise<unknown>>
-  /** Resolves when the run before has ended, and interrupted trials have begun again. */
+  /** Resolves when the previous run has ended, and interrupted trials have been restarted. */
   readonly ready: Promise<void>
 }
 
@@ -86,8 +86,8 @@ export class Updates {
   }
 
   /**
-   * Resolves when all members of the group have answered, and their versions are done or have failed, also those whose trial a crash has
-   * interrupted. The warning `list-incomplete` names the members that have not answered.
+   * Resolves when all members of the group have answered, and each version that they offer is installed or has failed. This includes trials
+   * that a crash has interrupted. The warning `list-incomplete` names the members that have not answered.
    */
   async settled(): Promise<void> {
     const run = this.#run
@@ -102,8 +102,8 @@ export class Updates {
   }
 
   /**
-   * Ends the updates and all calls of their handlers, and resolves when the folder is free. A trial that is under way is repeated by the
-   * next call of updates().
+   * Stops updating and calling handlers, and resolves when the folder is unlocked. An interrupted trial is repeated by the next call of
+   * updates().
    */
   async close(): Promise<void> {
     this.#scope.close()
@@ -181,7 +181,7 @@ export class Updates {
   async #resume(run: Run): Promise<void> {
     const { to } = this.#options
     const states = new Map<string, UpdateState>()
-    // A warning is enough, because the first offer reads the versions again.
+    // Only warn of a read error, because the first offer makes the updater read the versions again.
     const warn = (error: Error): undefined =>
       void warnOfOffer(this.#scope, `cannot read the versions in ${to}: ${error.message}`)
     for (const rootName of (await rootNamesIn(this.#tools.store.disk, to).catch(warn)) ?? []) {
@@ -195,7 +195,7 @@ export class Updates {
     const shown = (await finding.catch(warn)) ?? []
     for (const [rootName, state] of states) {
       if (run.scope.isClosed) return
-      // Another series has taken the folder over, and a machine has one version of an application.
+      // Skip an install root if another series has taken over its application, because a machine has only one version of each.
       const isLeft =
         !shown.includes(rootName) && shown.some((one) => states.get(one)?.name === state.name)
       if (isLeft && state.pending === undefined) continue
@@ -207,7 +207,7 @@ export class Updates {
       if (isAccepted) this.#add(run, rootName, state).start()
       else run.dormant.set(name, { rootName, state })
     }
-    // If this call has an application, the other folders belong to another fetcher, and their status would soon be stale here.
+    // Report dormant folders only if there is no updater. Otherwise they belong to another fetcher, and their status would go stale.
     if (run.updaters.size === 0) {
       for (const { rootName, state } of run.dormant.values()) run.status.of(rootName, state)
     }
@@ -215,14 +215,14 @@ export class Updates {
   }
 
   /**
-   * Picks the version to follow. A staged release with a live publisher is picked before this machine's turn, so that it can ask for one.
-   * A stopped release is picked if there is no other, so that a new machine can report why it has no version.
+   * Picks the version to follow. A staged release with a connected publisher is picked even before this machine's turn, so that the machine
+   * can ask for a turn. A stopped release is the last resort, so that a new machine can report why it has no version.
    */
   #pick(key: string): OfferValue | undefined {
     const isLive = ({ source, release }: OfferValue): boolean =>
       source && release?.stage === 'staged'
     const offered = this.#hub.versions(key)
-    // A device that may only share must not hide an update of the same name.
+    // Prefer offers with the right `update`, so that a device that may only share cannot hide an update of the same name.
     const isUpdate = (one: OfferValue): boolean => this.#hub.signatures.allows(key, one, 'update')
     const all = offered.filter(isUpdate)
     if (all.length === 0) return newestOf(offered)
@@ -250,16 +250,16 @@ export class Updates {
     }
   }
 
-  /** The updater that has the folder of an offer. An application keeps its folder, and so its data, if its series changes. */
+  /** Finds the updater that owns an offer's folder. An application keeps its folder, and so its data, even if its series changes. */
   async #updaterOf(run: Run, offer: Offer, isAccepted: boolean): Promise<Updater | undefined> {
-    // The right to update is granted per name, so an offer never gets the folder of another one.
+    // Match only by name: the right to update is granted per name, so an offer must never take over another offer's folder.
     if (this.#hub.signatures.isEnforced) return updaterNamed(run, offer.name)
     const { version, manifest } = internalsOf(offer)
     const mayTakeOver =
       isAccepted && (isOn(this.#options.overwrite) || version.release !== undefined)
     if (!mayTakeOver || run.updaters.size === 0 || followerOf(run, offer))
       return followerOf(run, offer)
-    // The updater of the series reports why the manifest is unavailable.
+    // Ignore a failure here, because the updater of the series reports why the manifest is unavailable.
     const { files = [] } = (await manifest(run.scope.signal).catch(() => undefined)) ?? {}
     const rootNames = await this.#rootNamesBehind([
       ...new Set(files.map(({ name }) => name.split('/', 1)[0] ?? name)),
@@ -267,7 +267,7 @@ export class Updates {
     return rootNames.map((rootName) => run.updaters.get(rootName)).find(Boolean)
   }
 
-  /** The folders with versions into which these names in `to` lead. */
+  /** The names of the install roots that these symlinks in `to` point into. */
   async #rootNamesBehind(names: readonly string[]): Promise<string[]> {
     const { disk, join } = this.#tools.store
     const rootNames = []
@@ -278,7 +278,7 @@ export class Updates {
     return rootNames
   }
 
-  /** False once the run has ended, so that close() does not wait for the program. */
+  /** Calls the program's `accept`. Resolves to false when the run ends, so that close() does not wait for the program. */
   async #accepts({ scope }: Run, offer: Pick<Offer, 'name' | 'from'>): Promise<boolean> {
     const { accept } = this.#options
     if (accept === undefined) return true
@@ -320,13 +320,13 @@ export class Updates {
       return
     }
     const sameName = run.dormant.get(name)
-    // A version from this machine has no publisher that the program could accept.
+    // Reuse the install root of a locally installed version, which is dormant only because it has no publisher to accept.
     const dormant = isEnforced || sameName?.state.current?.isLocal ? sameName : undefined
     const { rootName, state } = dormant ?? {
       rootName: rootNameOf(seriesOf(key)),
       state: { key, name, from, failed: [] },
     }
-    // Another offer may have made the updater meanwhile.
+    // Look for an updater again, because another offer may have created one meanwhile.
     const known =
       owner ??
       (isEnforced
@@ -369,7 +369,7 @@ export class Updates {
       if (onUpdate !== undefined) onUpdate(update)
       else if (update.state === 'failed') emitOfferWarning(this.#scope, `${update.error?.message}`)
     } catch (error) {
-      // As with other handlers, the error is uncaught, and the work goes on.
+      // Rethrow outside this call, so that the error is uncaught, as with other handlers, and the update goes on.
       this.#hub.lyre.clock.defer(() => {
         throw error
       })
@@ -381,7 +381,7 @@ function updaterNamed({ updaters }: Run, name: string): Updater | undefined {
   return [...updaters.values()].find(({ state }) => state.name === name)
 }
 
-/** The updater of the series of an offer. Where releases or versions from this machine are involved, the name is enough. */
+/** The updater that follows an offer's series. For a deployed or locally installed application, a matching name is enough. */
 function followerOf({ updaters }: Run, offer: Offer): Updater | undefined {
   const { key, version } = internalsOf(offer)
   const hasSameName = ({ state }: Updater): boolean =>

@@ -17,26 +17,26 @@ export interface Place {
   readonly to: string
   /** The originals of another version, which may have some of the files. */
   readonly like: string | undefined
-  /** The series id in the names of Lyre's own files in both folders. */
+  /** The series id that is used in the names of Lyre's own files, in `to` and in `like`. */
   readonly series: string
 }
 
 /** A version, and the methods that get its files. */
 export interface VersionSource {
-  /** The key, the name and the publisher of its offer. */
+  /** The key of the version's offer. `name` and `from` are the offer's name and publisher. */
   readonly key: string
   readonly name: string
   readonly from: string
   readonly version: Version
   /** Set if the files come from this machine. */
   readonly isLocal?: boolean
-  /** @param stored the encoded manifest, if the machine has it. */
+  /** Gets the version's manifest. @param stored the encoded manifest, if the machine already has it. */
   manifest(stored: Uint8Array | undefined): Promise<Manifest>
-  /** Completes the originals, and resolves when they would survive a power cut. @returns the encoded manifest. */
+  /** Fetches the missing files into `place`, and resolves when they would survive a power cut. @returns the encoded manifest. */
   fill(place: Place, confirm: Confirm): Promise<Uint8Array>
 }
 
-/** The version of an offer. The closing of the scope ends its fetch. */
+/** Creates the VersionSource for an offer. Closing the scope aborts its fetch. */
 export function versionSourceOf(offer: Offer, scope: Scope, options: UpdateOptions): VersionSource {
   const internals = internalsOf(offer)
   const { signal } = scope

@@ -1,5 +1,5 @@
-// The lock and the state of an install root, and the links that make one of its versions visible. Each function can be called again after a
-// crash or an error.
+// Manages an install root's lock, its stored state, and the symlinks that make one version visible. Each function can be called again after
+// a crash or an error.
 
 import { utf8 } from '../../../../protocol/base/bytes.ts'
 import {
@@ -25,21 +25,21 @@ const STATE_COPY = 'state.copy'
 /** Preallocated space, so that the state can grow by this much on a full disk. */
 const SPARE_BYTES = 4_096
 
-/** The disk of a node. */
+/** The file store, locks and platform of the machine on which versions are installed. */
 export interface VersionsDisk {
   readonly store: FileStore
-  /** Undefined if the disk has no locks. */
+  /** Provides locks on folders. Undefined if the disk has none. */
   readonly storage: Storage | undefined
   /** Absent on a simulated machine. */
   readonly platform?: Platform | undefined
 }
 
-/** The name of the folder with the versions of a series. */
+/** The name of the install root for a series. */
 export function rootNameOf(series: string): string {
   return `.lyre-${seriesPrefixOf(series)}`
 }
 
-/** The names of all such folders in a folder. */
+/** The names of all install roots in the folder `to`. */
 export async function rootNamesIn(disk: Disk, to: string): Promise<string[]> {
   return ((await orAbsent(disk.readdir(to))) ?? []).filter((name) => ROOT_NAME.test(name))
 }
@@ -74,19 +74,19 @@ export class VersionStore {
     return this.originals.manifestOf(version)
   }
 
-  /** What this machine can send of such a version. It needs no lock. */
+  /** The pieces of the current or previous version that this machine can serve. It needs no lock. */
   serve(version: Version): Promise<Served | undefined> {
     return this.originals.serve(version)
   }
 
-  /** Creates the folder, and keeps other programs out. @throws UsageError if one is in it. */
+  /** Creates and locks the install root. @throws UsageError if another program holds the lock. */
   async lock(): Promise<void> {
     const disk = this.#disk
-    // The user may have removed the folder, with its lock.
+    // Drop a stale lock if the user has removed the folder.
     if ((await orAbsent(disk.lstat(this.root.path))) === undefined) this.unlock()
     if (this.#unlock !== undefined) return
     await makeOpenFolder(disk, this.root.path)
-    // A strict umask of an earlier Lyre, or a crash before the mode was set, would hide all versions.
+    // Repair an owner-only mode, left by an earlier Lyre's strict umask or by a crash, because it hides all versions from other users.
     if (((await disk.stat(this.root.path)).mode & 0o777) === OWNER) {
       await ifAllowed(disk.chmod(this.root.path, USUAL_MODES.folder))
     }
@@ -106,12 +106,12 @@ export class VersionStore {
     try {
       this.#unlock?.()
     } catch {
-      // The disk is read-only now. The next program sees that the lock has no owner.
+      // The disk has become read-only, so the lock stays. The next program sees that it has no owner.
     }
     this.#unlock = undefined
   }
 
-  /** It needs no lock. @returns undefined if the state and its copy are both absent or damaged. */
+  /** Reads the stored state, without needing the lock. @returns undefined if the state and its copy are both absent or damaged. */
   async load(): Promise<UpdateState | undefined> {
     for (const path of [this.#at(STATE), this.#at(STATE_COPY)]) {
       const state = decodeState((await orAbsent(this.#disk.readFile(path, 'utf8'))) ?? '', path)
@@ -126,7 +126,7 @@ export class VersionStore {
     const target = await orAbsent(disk.readlink(this.#at(CURRENT)))
     if (target === undefined) return undefined
     if (RELEASE_FOLDER.test(target)) return { id: target, at: 0 }
-    // An operator may have typed a whole path, or a slash at its end.
+    // Also accept a link that an operator has made with a full path, or with a trailing slash.
     const id = target.split('/').findLast((step) => step !== '') ?? ''
     const isReleaseFolder =
       RELEASE_FOLDER.test(id) && (await leadsTo(disk, this.#at(CURRENT), this.#at(id)))
@@ -153,11 +153,11 @@ export class VersionStore {
       `write ${copy}`,
       write(copy).then(() => true),
     )
-    // An outdated copy would be worse than none.
+    // Remove the copy if it could not be updated, because an outdated copy is worse than none.
     if (!isCopied) await disk.rm(copy, { force: true })
   }
 
-  /** @throws UsageError if this disk cannot replace one link by another. */
+  /** @throws UsageError if this disk cannot create symlinks, or rename one over another. */
   async checkLinks(): Promise<void> {
     const disk = this.#disk
     const paths = [this.#at('probe-1'), this.#at('probe-2')] as const
@@ -205,9 +205,9 @@ export class VersionStore {
     await this.#disk.rename(await this.#prepare(version), this.#at(CURRENT))
   }
 
-  /** Makes a version visible, or none. */
+  /** Makes a version visible. If `version` is undefined, no version is visible afterwards. */
   async switchTo(version: Version | undefined): Promise<void> {
-    // The new symlinks dangle until the switch, so all new names appear together.
+    // Add the symlinks first. They dangle until the switch, so all new names start working at once.
     await this.#addLinks(version)
     if (version === undefined) await this.#disk.rm(this.#at(CURRENT), { force: true })
     else await this.point(version)
@@ -226,13 +226,13 @@ export class VersionStore {
     }
   }
 
-  /** The names at the top of a version, without those of Lyre's own files. */
+  /** The top-level names in a version's release folder, without Lyre's own files. */
   async namesIn(version: Version | undefined): Promise<string[]> {
     const names = version && (await orAbsent(this.#disk.readdir(this.#at(nameOf(version)))))
     return (names ?? []).filter((name) => !name.startsWith(OWN_PREFIX))
   }
 
-  /** @returns the path of a link to the version. */
+  /** Creates a spare symlink to the version, ready to be renamed over `current`. @returns its path. */
   async #prepare(version: Version): Promise<string> {
     const path = this.#at(`${nameOf(version)}.link`)
     const target = await orAbsent(this.#disk.readlink(path))
@@ -271,7 +271,7 @@ export class VersionStore {
   }
 }
 
-/** Makes a folder and its parents, so that all users can pass them whatever the umask is. */
+/** Creates a folder and its parents with modes that let all users enter them, regardless of the umask. */
 async function makeOpenFolder(disk: Disk, path: string): Promise<void> {
   const parent = disk.path.dirname(path)
   if ((await orAbsent(disk.stat(path)))?.isDirectory()) return
