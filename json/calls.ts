@@ -4,7 +4,7 @@ import { UsageError } from '../src/index.ts'
 import type { Server } from '../src/libraries/services/index.ts'
 import { isName } from './command-schemas.ts'
 import { dataFromJson } from './data.ts'
-import { identityOf, type JsonLine } from './json.ts'
+import { identityOf, type JsonLine } from './event-lines.ts'
 
 /** Arguments are spread into a function call, so many more would overflow the stack. */
 const ARGUMENTS_MAX = 10_000

@@ -1,7 +1,7 @@
 // Validates the keys and field types of a command once, on input, so that later code can rely on them.
 
 import { UsageError } from '../src/index.ts'
-import type { JsonLine } from './json.ts'
+import type { JsonLine } from './event-lines.ts'
 
 /** Checks one field. @returns its value. @throws UsageError */
 export type Field = (value: unknown, key: string) => unknown

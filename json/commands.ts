@@ -13,7 +13,7 @@ import {
   TEXT,
   TRUE,
 } from './command-schemas.ts'
-import { contentFromJson, type JsonLine, peerValueToJson, valueFromJson } from './json.ts'
+import { contentFromJson, type JsonLine, peerValueToJson, valueFromJson } from './event-lines.ts'
 
 /** The result of a command. `stop`: the caller has to stop the node. */
 export type CommandReply = JsonLine | 'stop' | undefined

@@ -28,7 +28,7 @@ import {
   TEXT,
 } from './command-schemas.ts'
 import { bytesFromJson, valueToJson } from './data.ts'
-import type { JsonLine } from './json.ts'
+import type { JsonLine } from './event-lines.ts'
 
 const NAMES = field('an array of names', (value) => Array.isArray(value) && value.every(isName))
 

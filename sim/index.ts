@@ -120,7 +120,7 @@ export type {
   SimulatedNode,
 } from './world/history.ts'
 export type { LinkSettings } from './world/links.ts'
-export type { MachineSettings } from './world/machines.ts'
+export type { MachineSettings } from './world/machine-settings-and-clock.ts'
 export { Random } from './world/random.ts'
 export type { Airtime, AirtimePurpose, AirtimeShare } from './world/wifi/airtime.ts'
 export type { WifiOption, WifiSettings } from './world/wifi/settings.ts'

@@ -33,7 +33,7 @@ import {
   type SimulatedNode,
 } from './world/history.ts'
 import { type LinkSettings, resolveLink, WIFI_LINK } from './world/links.ts'
-import { type MachineSettings, resolveMachine } from './world/machines.ts'
+import { type MachineSettings, resolveMachine } from './world/machine-settings-and-clock.ts'
 import { type OpenConnection, type SimulatedMachine, SimulatedNetwork } from './world/network.ts'
 import { Random } from './world/random.ts'
 import type { SimulatedNodeRecord } from './world/simulated-node.ts'

@@ -2,7 +2,7 @@
 // peers`, `send`, `watch`, `trace`, `doctor` and `bench`.
 
 import type { Writable } from 'node:stream'
-import type { JsonLine } from '../../json/json.ts'
+import type { JsonLine } from '../../json/event-lines.ts'
 import {
   createCollector,
   createLyre,

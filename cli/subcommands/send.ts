@@ -1,6 +1,6 @@
 // `lyre send`: sends one whisper or one shout, and leaves. Its exit code says whether the message arrived.
 
-import type { JsonLine } from '../../json/json.ts'
+import type { JsonLine } from '../../json/event-lines.ts'
 import {
   type Diagnostics,
   type Lyre,

@@ -1,6 +1,6 @@
 // `lyre values`: lists the live values of all peers, or shows each change.
 
-import { eventToJson, peerValueToJson } from '../../json/json.ts'
+import { eventToJson, peerValueToJson } from '../../json/event-lines.ts'
 import type { PeerValue } from '../../src/index.ts'
 import { isInternal, showValue } from '../shared/event-formatter.ts'
 import {

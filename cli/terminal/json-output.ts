@@ -1,7 +1,7 @@
 // An Output that also writes JSON lines of any length. Long lines are written in pieces, with backpressure.
 
 import { setImmediate } from 'node:timers/promises'
-import { encodeLine, type JsonLine } from '../../json/json.ts'
+import { encodeLine, type JsonLine } from '../../json/event-lines.ts'
 import type { LongJson } from '../../json/json-writer.ts'
 import type { MemoryLimit } from '../../json/memory-limit.ts'
 import { Output } from './output.ts'

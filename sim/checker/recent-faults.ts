@@ -3,7 +3,7 @@
 
 import type { ConnectionRecord, Fault, SimulatedNode } from '../world/history.ts'
 import type { LinkSettings } from '../world/links.ts'
-import type { MachineSettings } from '../world/machines.ts'
+import type { MachineSettings } from '../world/machine-settings-and-clock.ts'
 
 /** Events that can separate two nodes. */
 export type TroubleKind =

@@ -4,7 +4,7 @@ import { Narrator } from '../runs/event-narrator.ts'
 import type { ScheduledFault } from '../runs/faults/scheduled-fault.ts'
 import type { Simulation } from '../simulation.ts'
 import { outside } from './execution-context.ts'
-import { Recorder } from './history-recorder.ts'
+import { Recorder } from './history-as-text.ts'
 import type { ScenarioFailure, ScenarioWatch } from './plan-and-result-types.ts'
 import { userSite } from './stack-traces.ts'
 

@@ -3,7 +3,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { UsageError } from '../../src/errors.ts'
-import { formatJunit, type TestCase } from './junit.ts'
+import { formatJunit, type TestCase } from './junit-xml.ts'
 import { endingOf, failureOf, type Outcome } from './outcome.ts'
 import { counted, describeSometimes, figure, listSeeds } from './result-formatting.ts'
 import type { Totals } from './totals.ts'

@@ -4,7 +4,7 @@
 import { UsageError } from '../../src/errors.ts'
 import type { Schedule } from '../runs/faults/scheduled-fault.ts'
 import { type Failure, shrink } from '../runs/schedule-shrinker.ts'
-import { firstDifference } from '../scenarios/history-recorder.ts'
+import { firstDifference } from '../scenarios/history-as-text.ts'
 import type { ScenarioRecord, ScenarioVerdict } from '../scenarios/plan-and-result-types.ts'
 import { isAboutRealIo } from '../scenarios/real-io-detector.ts'
 import {

@@ -6,7 +6,11 @@ import type { NetworkInterface, Stream } from '../../src/host/host.ts'
 import type { VirtualClock } from './clock.ts'
 import type { DatagramRecord, HistoryRecorder, SimulatedNode } from './history.ts'
 import { LOOPBACK, Path, type PathSettings } from './links.ts'
-import { MACHINE_DEFAULTS, MachineClock, type MachineSettings } from './machines.ts'
+import {
+  MACHINE_DEFAULTS,
+  MachineClock,
+  type MachineSettings,
+} from './machine-settings-and-clock.ts'
 import type { Random } from './random.ts'
 import { Slab } from './slab-allocator.ts'
 import type { EndHandlers } from './tcp-chunks.ts'

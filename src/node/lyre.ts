@@ -19,7 +19,7 @@ import {
 } from '../../protocol/zre/zre.ts'
 import { checkObject, checkSignal, checkType } from '../base/argument-checks.ts'
 import { captureSite } from '../base/call-site.ts'
-import { codeOf } from '../base/files.ts'
+import { codeOf } from '../base/disk-helpers.ts'
 import { type Content, framesOf } from '../base/message-content.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
 import { peerNamed } from '../base/peer-names.ts'

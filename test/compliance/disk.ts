@@ -1,7 +1,7 @@
 /** What every disk does, real or simulated. */
 
 import type { Test } from 'tap'
-import { closeAfter } from '../../src/base/files.ts'
+import { closeAfter } from '../../src/base/disk-helpers.ts'
 import type { Host } from '../../src/host/host.ts'
 import { IS_WINDOWS, NEEDS_LINKS } from '../support/platform.ts'
 

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { dataFromJson, valueToJson } from '../../json/data.ts'
-import { formatLine } from '../../json/json.ts'
+import { formatLine } from '../../json/event-lines.ts'
 
 t.test('everything that a call can return has a form in JSON', async (t) => {
   for (const [value, json] of [

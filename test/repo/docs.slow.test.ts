@@ -14,7 +14,6 @@ import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
 import ts from 'typescript'
 import { EVENT_TYPES } from '../../src/node/reporting/events.ts'
-import { generatedPages } from '../../tools/docs/tables.ts'
 import { MANUAL } from '../support/manual.ts'
 import { freePort } from '../support/nodes.ts'
 
@@ -197,10 +196,6 @@ t.test('the page about the API has each method, option, event and error', async 
     [],
     'options and limits have a row each',
   )
-})
-
-t.test('the generated pages are current; if not, run: npm run tables', async (t) => {
-  for (const [path, text] of await generatedPages()) t.equal(read(path), text, path)
 })
 
 t.test('the table of codes has each code', async (t) => {

@@ -2,8 +2,8 @@
 
 import type { CollectedEvent } from '../../protocol/index.ts'
 import type { Host } from '../../src/host/host.ts'
+import { LogSender, type LogSenderOptions } from '../../src/node/log/pub-socket-sender.ts'
 import { LogReceiver, type LogReceiverOptions } from '../../src/node/log/receiver.ts'
-import { LogSender, type LogSenderOptions } from '../../src/node/log/sender.ts'
 import { NODE, plain, RING } from './log.ts'
 import { OPEN } from './open.ts'
 import { Raw } from './raw.ts'

@@ -4,7 +4,7 @@ import type { Test } from 'tap'
 import type { Timer } from '../../src/host/host.ts'
 import { systemHost } from '../../src/host/system/index.ts'
 import type { Lyre, LyreOptions } from '../../src/index.ts'
-import { LogSender } from '../../src/node/log/sender.ts'
+import { LogSender } from '../../src/node/log/pub-socket-sender.ts'
 import { entryOf, RING } from './log.ts'
 import { createNode } from './nodes.ts'
 

@@ -1,7 +1,7 @@
 /** Commands of `lyre pipe` and of tabs, at nodes in a simulated network. None throws, now or in a timer, and each gets its reply. */
 
 import { PipeSession } from '../../cli/subcommands/pipe/session.ts'
-import { formatLine, type JsonLine } from '../../json/json.ts'
+import { formatLine, type JsonLine } from '../../json/event-lines.ts'
 import { MemoryLimit } from '../../json/memory-limit.ts'
 import { Simulation } from '../../sim/index.ts'
 import type { Lyre } from '../../src/index.ts'

@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { parseData } from '../../json/argument-parser.ts'
-import { formatLine } from '../../json/json.ts'
+import { formatLine } from '../../json/event-lines.ts'
 import { parseJson, salvageFields } from '../../json/json-reader.ts'
 import { measureJson } from '../../protocol/base/json-size.ts'
 import { UsageError } from '../../src/errors.ts'

@@ -10,7 +10,7 @@ import {
   ZMTP_LIMITS,
   ZmtpConnection,
 } from '../../protocol/zmtp/zmtp.ts'
-import type { CoreSocket } from '../../src/libraries/zeromq/sockets/socket.ts'
+import type { CoreSocket } from '../../src/libraries/zeromq/sockets/core-socket.ts'
 import { inputOf } from './decoders.ts'
 import { Draft, writeCommand } from './draft.ts'
 import type { Random } from './random.ts'

@@ -1,7 +1,7 @@
 // Turns events into displayed lines, and typed lines into messages and commands. A terminal shows only the current room, with times, and
 // announces only people in our rooms. Non-interactive output includes everything. chat.ts starts and stops the node.
 
-import { encodeLine, eventToJson, type JsonLine } from '../../../json/json.ts'
+import { encodeLine, eventToJson, type JsonLine } from '../../../json/event-lines.ts'
 import {
   type Lyre,
   type LyreEvent,

@@ -2,7 +2,7 @@
 // arrives.
 
 import { setTimeout as pause } from 'node:timers/promises'
-import { eventToJson, formatLine, type JsonLine } from '../../../json/json.ts'
+import { eventToJson, formatLine, type JsonLine } from '../../../json/event-lines.ts'
 import { type Lyre, type LyreEvent, type OverrunEvent, text } from '../../../src/index.ts'
 import { EventFormatter, hintsOf } from '../../shared/event-formatter.ts'
 import { Output } from '../../terminal/output.ts'

@@ -2,7 +2,7 @@
 
 import type { Writable } from 'node:stream'
 import { valueToJson } from '../../../json/data.ts'
-import { formatLine } from '../../../json/json.ts'
+import { formatLine } from '../../../json/event-lines.ts'
 import { type FeedEntry, type FeedGap, openFeed } from '../../../src/libraries/feeds/index.ts'
 import { integer } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'

@@ -1,6 +1,6 @@
 // Prints the output of `lyre share`: its versions, and the machines that fetch them.
 
-import type { JsonLine } from '../../../json/json.ts'
+import type { JsonLine } from '../../../json/event-lines.ts'
 import type { FleetFailure, FleetMember, Share } from '../../../src/libraries/files/index.ts'
 import { pluralize } from '../../shared/event-formatter.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'

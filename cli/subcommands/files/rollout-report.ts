@@ -1,6 +1,6 @@
 // Prints the output of `lyre deploy`: its version, and the progress of the machines.
 
-import type { JsonLine } from '../../../json/json.ts'
+import type { JsonLine } from '../../../json/event-lines.ts'
 import type { Rollout, RolloutMachine } from '../../../src/libraries/files/index.ts'
 import { pluralize } from '../../shared/event-formatter.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'

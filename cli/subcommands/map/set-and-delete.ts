@@ -3,7 +3,7 @@
 import type { Command } from 'commander'
 import { parseData } from '../../../json/argument-parser.ts'
 import { valueToJson } from '../../../json/data.ts'
-import { valueFromJson } from '../../../json/json.ts'
+import { valueFromJson } from '../../../json/event-lines.ts'
 import { strandedOf } from '../../../json/maps.ts'
 import { UsageError } from '../../../src/index.ts'
 import { formatAge, showValue } from '../../shared/event-formatter.ts'

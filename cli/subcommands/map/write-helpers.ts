@@ -1,7 +1,7 @@
 // Shared by the subcommands that write to a map: validates values with the holders first, and reports which of them saved the change.
 
 import type { Command } from 'commander'
-import type { JsonLine } from '../../../json/json.ts'
+import type { JsonLine } from '../../../json/event-lines.ts'
 import { UsageError } from '../../../src/index.ts'
 import {
   type MapEntry,

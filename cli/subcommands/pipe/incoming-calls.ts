@@ -15,7 +15,7 @@ import {
   TEXT,
 } from '../../../json/command-schemas.ts'
 import { bytesOfData, dataFromJson, valueToJson } from '../../../json/data.ts'
-import { identityOf, type JsonLine } from '../../../json/json.ts'
+import { identityOf, type JsonLine } from '../../../json/event-lines.ts'
 import { MemoryLimit, STALL_MS } from '../../../json/memory-limit.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import {

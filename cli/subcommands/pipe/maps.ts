@@ -2,7 +2,7 @@
 // The format is documented in docs/reference/pipe.md.
 
 import { type Command, NAME, TEXT } from '../../../json/command-schemas.ts'
-import type { JsonLine } from '../../../json/json.ts'
+import type { JsonLine } from '../../../json/event-lines.ts'
 import {
   changeMap,
   conflictToJson,

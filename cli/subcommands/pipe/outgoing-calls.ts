@@ -13,7 +13,7 @@ import {
   TEXT,
 } from '../../../json/command-schemas.ts'
 import { bytesOfData, valueToJson } from '../../../json/data.ts'
-import type { JsonLine } from '../../../json/json.ts'
+import type { JsonLine } from '../../../json/event-lines.ts'
 import { MemoryLimit } from '../../../json/memory-limit.ts'
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
 import { CallError, defineService, methodOf, use } from '../../../src/libraries/services/index.ts'

@@ -3,7 +3,7 @@
 // counted in an `overrun`. The format is documented in docs/reference/pipe.md.
 
 import type { Readable, Writable } from 'node:stream'
-import { eventToJson, identityOf } from '../../../json/json.ts'
+import { eventToJson, identityOf } from '../../../json/event-lines.ts'
 import { LINE_BYTES_MAX } from '../../../json/json-reader.ts'
 import { MemoryLimit } from '../../../json/memory-limit.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'

@@ -2,7 +2,7 @@
 // The format is documented in docs/reference/pipe.md.
 
 import { DURATION, TEXT, TRUE } from '../../../json/command-schemas.ts'
-import type { JsonLine } from '../../../json/json.ts'
+import type { JsonLine } from '../../../json/event-lines.ts'
 import type { Lyre, ReportOptions } from '../../../src/index.ts'
 
 /** The commands about problems. */

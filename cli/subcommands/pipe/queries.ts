@@ -10,7 +10,7 @@ import {
   TRUE,
 } from '../../../json/command-schemas.ts'
 import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../json/commands.ts'
-import { type JsonLine, peerValueToJson } from '../../../json/json.ts'
+import { type JsonLine, peerValueToJson } from '../../../json/event-lines.ts'
 import type { FindOptions, Lyre } from '../../../src/index.ts'
 import { findServers, servers } from '../../../src/libraries/services/index.ts'
 import { completenessOf } from '../../shared/incomplete-results.ts'

@@ -1,6 +1,6 @@
 // `lyre sim FILE --wifi n --capacity NAME`: how many copies of a program one access point carries.
 
-import { formatLine, type JsonLine } from '../../../json/json.ts'
+import { formatLine, type JsonLine } from '../../../json/event-lines.ts'
 import { type Airtime, UsageError } from '../../../sim/index.ts'
 import {
   assumptionsOf,

@@ -1,6 +1,6 @@
 // Describes the result of a workload's run, in words and as JSON.
 
-import type { JsonLine } from '../../../json/json.ts'
+import type { JsonLine } from '../../../json/event-lines.ts'
 import { type Airtime, describePlan, type Finding, type Verdict } from '../../../sim/index.ts'
 import {
   type Outcome as AnyOutcome,

@@ -4,7 +4,7 @@
 import { once } from 'node:events'
 import { createWriteStream, openSync, type WriteStream } from 'node:fs'
 import type { Writable } from 'node:stream'
-import { formatLine, type JsonLine } from '../../../json/json.ts'
+import { formatLine, type JsonLine } from '../../../json/event-lines.ts'
 import { UsageError } from '../../../sim/index.ts'
 import { JunitFile } from '../../../sim/sweeps/junit-file.ts'
 import { type Ending, endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'

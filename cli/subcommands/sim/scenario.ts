@@ -1,6 +1,6 @@
 // `lyre sim FILE`: a scenario of the user.
 
-import type { JsonLine } from '../../../json/json.ts'
+import type { JsonLine } from '../../../json/event-lines.ts'
 import manifest from '../../../package.json' with { type: 'json' }
 import { endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
 import type { SavedRun } from '../../../sim/sweeps/repro-file.ts'

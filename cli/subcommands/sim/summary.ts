@@ -1,6 +1,6 @@
 // The results of many seeds, in words and as JSON.
 
-import type { JsonLine } from '../../../json/json.ts'
+import type { JsonLine } from '../../../json/event-lines.ts'
 import { checkLines, describeCounts, figure } from '../../../sim/sweeps/result-formatting.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
 import { instant, seconds, speedOf } from './result-format.ts'

@@ -1,6 +1,6 @@
 // The interface for what `lyre sim` tests: one of Lyre's own workloads, or a user's scenario.
 
-import type { JsonLine } from '../../../json/json.ts'
+import type { JsonLine } from '../../../json/event-lines.ts'
 import type { Outcome } from '../../../sim/sweeps/outcome.ts'
 import type { Job } from '../../../sim/sweeps/thread-messages.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'

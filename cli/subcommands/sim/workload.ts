@@ -2,7 +2,7 @@
 
 import { join } from 'node:path'
 import type { Writable } from 'node:stream'
-import type { JsonLine } from '../../../json/json.ts'
+import type { JsonLine } from '../../../json/event-lines.ts'
 import manifest from '../../../package.json' with { type: 'json' }
 import { reproOf, type Verdict } from '../../../sim/index.ts'
 import { endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'

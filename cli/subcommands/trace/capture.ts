@@ -2,7 +2,7 @@
 // The format is documented in docs/reference/observability.md.
 
 import { createReadStream } from 'node:fs'
-import { formatLine, type JsonFrame, type JsonLine, jsonFrame } from '../../../json/json.ts'
+import { formatLine, type JsonFrame, type JsonLine, jsonFrame } from '../../../json/event-lines.ts'
 import { parseSavedObject } from '../../../json/saved-json.ts'
 import { UsageError, type WireEvent, type ZreMessage } from '../../../src/index.ts'
 import { type Damage, readEntries } from '../../shared/ndjson-reader.ts'

@@ -1,6 +1,6 @@
 // The faults of processes, of their machines, and of the applications in them.
 
-import { type MachineSettings, resolveMachine } from '../../world/machines.ts'
+import { type MachineSettings, resolveMachine } from '../../world/machine-settings-and-clock.ts'
 import type { FaultContext, Repair } from '../fault-target.ts'
 import { describeLength, describeSettings, list } from './descriptions.ts'
 import type { Kind, KindSpan, NamedKind, ScheduledKind } from './fault-kind.ts'

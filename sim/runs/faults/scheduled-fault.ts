@@ -1,7 +1,7 @@
 // One fault with its time and its machines, as a schedule and a repro file have it.
 
 import type { LinkSettings } from '../../world/links.ts'
-import type { MachineSettings } from '../../world/machines.ts'
+import type { MachineSettings } from '../../world/machine-settings-and-clock.ts'
 import type { CrashKind, FetchFault } from './fault-options.ts'
 
 /** One fault of a run, with its repair. */

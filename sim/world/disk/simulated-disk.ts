@@ -1,6 +1,6 @@
 // Lets a test inspect the disk of a machine, prepare its files, and inject faults.
 
-import { bytesOf, isMissing } from '../../../src/base/files.ts'
+import { bytesOf, isMissing } from '../../../src/base/disk-helpers.ts'
 import { UsageError } from '../../../src/errors.ts'
 import { checkPath, isText, warnOfIgnored } from '../../../src/host/disk/argument-checks.ts'
 import { textOf } from '../../../src/host/disk/blocking-calls.ts'

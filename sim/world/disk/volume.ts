@@ -1,7 +1,7 @@
 // The disk of one machine: its entries, their unsynced changes, and its faults. system-calls.ts has the rules of each system call.
 
 import type { VirtualClock } from '../clock.ts'
-import type { MachineClock } from '../machines.ts'
+import type { MachineClock } from '../machine-settings-and-clock.ts'
 import type { Random } from '../random.ts'
 import { copyOf, type Entry, FileEntry, FolderEntry, filesIn, type Place } from './inodes.ts'
 import { Journal, type Naming } from './journal.ts'

@@ -2,7 +2,7 @@
 // stations crosses it twice. No frame is lost in a collision: each pays the mean cost of backoff and collisions instead.
 
 import type { ClockEntry, VirtualClock } from '../clock.ts'
-import type { MachineSettings } from '../machines.ts'
+import type { MachineSettings } from '../machine-settings-and-clock.ts'
 import type { Random } from '../random.ts'
 import { type Airtime, AirtimeMeter, type AirtimePurpose } from './airtime.ts'
 import { contentionOf } from './contention.ts'

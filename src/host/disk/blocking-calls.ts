@@ -1,6 +1,6 @@
 // Synchronous file helpers, used by storage, folder locks and file replacement.
 
-import { codeOf, isMissing } from '../../base/files.ts'
+import { codeOf, isMissing } from '../../base/disk-helpers.ts'
 import type { DiskStats } from '../host.ts'
 import { type FileSystem, UNSYNCABLE } from './file-system.ts'
 

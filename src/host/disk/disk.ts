@@ -2,7 +2,7 @@
 
 import { isOn } from '../../base/boolean-settings.ts'
 import { bulkWritersOf } from '../../base/bulk-writer.ts'
-import { bytesOf, closeAfter, codeOf, forEachAtOnce, isMissing } from '../../base/files.ts'
+import { bytesOf, closeAfter, codeOf, forEachAtOnce, isMissing } from '../../base/disk-helpers.ts'
 import { noteWork } from '../../base/work-observer.ts'
 import { UsageError } from '../../errors.ts'
 import type { Disk, DiskEncoding, DiskFlags, DiskOpenOptions, DiskWriteOptions } from '../host.ts'

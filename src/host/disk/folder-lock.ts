@@ -1,7 +1,7 @@
 // Locks a folder with a lock file that describes the owning process, and with an OS-level lock where there is one. Released versions of
 // Lyre know only the file.
 
-import { codeOf } from '../../base/files.ts'
+import { codeOf } from '../../base/disk-helpers.ts'
 import { UsageError } from '../../errors.ts'
 import { temporaryName } from '../saving/atomic-replace.ts'
 import {

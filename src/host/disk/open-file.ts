@@ -1,7 +1,7 @@
 // An open file of a disk.
 
 import { isOn } from '../../base/boolean-settings.ts'
-import { bytesOf, codeOf } from '../../base/files.ts'
+import { bytesOf, codeOf } from '../../base/disk-helpers.ts'
 import { SerialQueue } from '../../base/serial-queue.ts'
 import { noteWork } from '../../base/work-observer.ts'
 import { UsageError } from '../../errors.ts'

@@ -1,6 +1,6 @@
 // Replaces a small file with synchronous calls, using the same steps as saveFile().
 
-import { codeOf } from '../../base/files.ts'
+import { codeOf } from '../../base/disk-helpers.ts'
 import type { WriteOptions } from '../host.ts'
 import {
   awaitSteps,

@@ -2,7 +2,7 @@
 // that is impossible, as for a file that is bind-mounted into a container, the old file is rewritten in place.
 // The steps are generators, so that saveFile() can run them asynchronously, and the state and keys of a node synchronously.
 
-import { codeOf, isMissing } from '../../base/files.ts'
+import { codeOf, isMissing } from '../../base/disk-helpers.ts'
 import type { DiskPaths, DiskStats } from '../host.ts'
 
 type MaybePromise<Result> = Result | Promise<Result>

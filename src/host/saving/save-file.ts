@@ -2,7 +2,7 @@
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { checkInteger, shown } from '../../base/argument-checks.ts'
-import { bytesOf, codeOf } from '../../base/files.ts'
+import { bytesOf, codeOf } from '../../base/disk-helpers.ts'
 import { hideSecrets } from '../../base/secret-redaction.ts'
 import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'

@@ -10,10 +10,10 @@ import { createStorage } from '../disk/storage.ts'
 import type { Disk, Storage } from '../host.ts'
 import { systemClock } from './clock.ts'
 import { decodePath, encodePath } from './file-names.ts'
-import { syncVolumes } from './file-system-sync.ts'
 import { occupy } from './folder-lock-socket.ts'
 import { memoryOf } from './memory-file-systems.ts'
 import { describeProcess, isRunning } from './process-liveness.ts'
+import { syncVolumes } from './syncfs.ts'
 import { startBulkWriter } from './writer-thread.ts'
 
 type Name = keyof FileCalls

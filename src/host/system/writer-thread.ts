@@ -4,7 +4,7 @@
 import type { Worker } from 'node:worker_threads'
 import type { BulkWriter, WholeFile } from '../disk/file-system.ts'
 import { encodePath } from './file-names.ts'
-import { isLocal } from './file-system-sync.ts'
+import { isLocal } from './syncfs.ts'
 
 /** The most content in one message. */
 const MESSAGE_BYTES = 131_072

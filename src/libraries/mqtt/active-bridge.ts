@@ -12,9 +12,9 @@ import {
 import { encodeClock } from '../../../protocol/mqtt/sleeping-nodes.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
 import { onAbort, pause, Scope } from '../kit.ts'
-import { checkStored } from './broker-check.ts'
 import { evictionOf, type Failure, lossInTrial } from './client.ts'
 import { type Context, type OpenConnection, openConnection, readStored } from './connection.ts'
+import { checkStored } from './retained-delivery-check.ts'
 import type { Connection } from './session.ts'
 import type { SizeLimit } from './size-limit.ts'
 

@@ -17,10 +17,10 @@ import {
   secretsOf,
 } from './client.ts'
 import { keepAlive } from './keepalive.ts'
+import { Mirrors } from './mirror-repair-scheduler.ts'
 import type { Broker } from './options.ts'
 import { BrokerOutbox } from './outbox.ts'
 import { Reports } from './problem-reports.ts'
-import { Mirrors } from './retained-mirrors.ts'
 import { RoundTrips } from './round-trips.ts'
 import type { Connection, Following, Message, SubscribeOptions } from './session.ts'
 import { describeExcess, SizeLimit, type Trials } from './size-limit.ts'

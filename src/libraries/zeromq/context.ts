@@ -15,8 +15,8 @@ import {
   toNumber,
 } from './properties.ts'
 import { createContextState, shareWithThreads } from './sockets/context.ts'
-import { socketHostOf } from './sockets/node-host.ts'
 import type { ContextSettings } from './sockets/options.ts'
+import { socketHostOf } from './sockets/socket-host-adapter.ts'
 import type { ContextState } from './sockets/types.ts'
 
 /** The options of `new Context()`. */

@@ -5,9 +5,9 @@ import { Queue } from '../../../protocol/base/queue.ts'
 import { SocketError } from '../../../protocol/sockets/errors.ts'
 import { coreOf } from './core-socket-lookup.ts'
 import { iterate } from './iteration.ts'
+import type { CoreSocket } from './sockets/core-socket.ts'
 import type { Event } from './sockets/events.ts'
 import { PendingCall } from './sockets/pending-call.ts'
-import type { CoreSocket } from './sockets/socket.ts'
 
 /** The names of all events. */
 export type EventType = Event['type']

@@ -3,8 +3,8 @@
 import { SocketError } from '../../../protocol/sockets/errors.ts'
 import { coreOf } from './core-socket-lookup.ts'
 import type { Socket } from './socket.ts'
+import type { CoreSocket } from './sockets/core-socket.ts'
 import { Forwarder } from './sockets/forwarder.ts'
-import type { CoreSocket } from './sockets/socket.ts'
 
 /** Passes all messages between two sockets, such as a `Router` and a `Dealer`, or an `XSubscriber` and an `XPublisher`. */
 // biome-ignore lint/suspicious/noShadowRestrictedNames: the package `zeromq` has this name.

@@ -11,8 +11,8 @@ import {
   toBytes,
   toNumber,
 } from './properties.ts'
+import type { CoreSocket } from './sockets/core-socket.ts'
 import type { SocketSettings } from './sockets/options.ts'
-import type { CoreSocket } from './sockets/socket.ts'
 
 type Option = Property<CoreSocket>
 type NameOf<Value> = {

@@ -8,7 +8,7 @@ import { framesOf, type MessageLike } from './messages.ts'
 import { Observer } from './observer.ts'
 import { assignOptions, checkOptions, defineProperties } from './properties.ts'
 import { COMMON_OPTIONS } from './socket-options.ts'
-import { CoreSocket } from './sockets/socket.ts'
+import { CoreSocket } from './sockets/core-socket.ts'
 
 /** The options of a constructor: the properties that can be set, and `context`. */
 export type SocketOptions<Type extends Socket> = {

@@ -21,7 +21,7 @@ import type { AddressChange, Delay, NodePart, PeerChange } from '../lifecycle/no
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { Membership } from '../security/membership.ts'
 import { LogOutlets, type OutletsNode } from './log-outputs.ts'
-import type { LogSenderDiagnostics } from './sender.ts'
+import type { LogSenderDiagnostics } from './pub-socket-sender.ts'
 import { Pacer } from './stream-backpressure.ts'
 import { Traces } from './trace-rate-limit.ts'
 

@@ -15,7 +15,7 @@ import {
   type LogSenderDiagnostics,
   type LogSenderOptions,
   type LogTargetDiagnostics,
-} from './sender.ts'
+} from './pub-socket-sender.ts'
 import { UnsentRecords, type UnsentRecordsFile } from './unsent-records.ts'
 
 /** What the outlets need of their node. */

@@ -4,7 +4,7 @@
 import { Queue } from '../../../protocol/base/queue.ts'
 import type { Clock } from '../../host/host.ts'
 import { LogExchange } from './log-channel.ts'
-import type { LogSenderDiagnostics } from './sender.ts'
+import type { LogSenderDiagnostics } from './pub-socket-sender.ts'
 
 /** What the pacer needs of the log of its node. */
 export interface PacedLog {

@@ -1,7 +1,7 @@
 /** What the watcher of a run learns. */
 
 import t from 'tap'
-import { firstDifference } from '../../../sim/scenarios/history-recorder.ts'
+import { firstDifference } from '../../../sim/scenarios/history-as-text.ts'
 import { storyOf } from '../../../sim/sweeps/result-formatting.ts'
 import { fault, play, playProgram } from '../../support/scenarios.ts'
 

@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream/promises'
 import { UsageError } from '../../../src/index.ts'
 import { Refusal } from '../http-error.ts'
 import { writeRangeHead } from '../range-requests.ts'
-import { toUtf8 } from './encodings.ts'
+import { toUtf8 } from './charsets.ts'
 import { headersOf, isHtml, isSource } from './page-files-and-headers.ts'
 
 /** Where the pages of the user are. */

@@ -4,7 +4,7 @@ import { setMaxListeners } from 'node:events'
 import type { Command } from '../../../json/command-schemas.ts'
 import { type CommandReply, runCommand } from '../../../json/commands.ts'
 import { bytesToJson } from '../../../json/data.ts'
-import { bytesOfContent, eventToJson, identityOf } from '../../../json/json.ts'
+import { bytesOfContent, eventToJson, identityOf } from '../../../json/event-lines.ts'
 import { longText } from '../../../json/json-writer.ts'
 import { BROWSER_HEADER } from '../../../protocol/zre/zre.ts'
 import {

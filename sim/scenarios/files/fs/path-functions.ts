@@ -2,7 +2,7 @@
 
 import fs from 'node:fs'
 import { posix } from 'node:path'
-import { codeOf } from '../../../../src/base/files.ts'
+import { codeOf } from '../../../../src/base/disk-helpers.ts'
 import type { DiskStats } from '../../../../src/host/host.ts'
 import { DiskError } from '../../../world/disk/paths.ts'
 import type { Machine } from '../process-interface.ts'

@@ -1,7 +1,7 @@
 // Each function of node:fs is written once, as a generator of system calls. These drivers run it synchronously or asynchronously.
 
 import { constants } from 'node:os'
-import { codeOf } from '../../../../src/base/files.ts'
+import { codeOf } from '../../../../src/base/disk-helpers.ts'
 import type { FileCalls, FileSystem } from '../../../../src/host/disk/file-system.ts'
 
 type Call = readonly [name: keyof FileCalls, ...args: unknown[]]

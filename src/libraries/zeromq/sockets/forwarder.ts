@@ -2,8 +2,8 @@
 
 import { SocketError } from '../../../../protocol/sockets/errors.ts'
 import type { Frames } from '../../../../protocol/sockets/pipe.ts'
+import type { CoreSocket } from './core-socket.ts'
 import { LoopPace } from './event-loop-budget.ts'
-import type { CoreSocket } from './socket.ts'
 
 interface Direction {
   readonly from: CoreSocket

@@ -5,9 +5,9 @@ import { Queue } from '../../../../protocol/base/queue.ts'
 import { SocketError, type SocketErrorCode } from '../../../../protocol/sockets/errors.ts'
 import { type Frames, keepFrames } from '../../../../protocol/sockets/pipe.ts'
 import { messagesOf } from '../messages.ts'
+import type { CoreSocket } from '../sockets/core-socket.ts'
 import { LoopPace } from '../sockets/event-loop-budget.ts'
 import type { Event } from '../sockets/events.ts'
-import type { CoreSocket } from '../sockets/socket.ts'
 import { emissionOf } from './monitor.ts'
 
 /** Receives an error, or nothing on success. Always called asynchronously. */

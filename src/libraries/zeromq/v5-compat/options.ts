@@ -4,7 +4,7 @@ import { SocketError } from '../../../../protocol/sockets/errors.ts'
 import { INT32_MAX, type Property, toBytes } from '../properties.ts'
 import { SOCKET_TYPES } from '../socket.ts'
 import { COMMON_OPTIONS, RECEIVE_OPTIONS, SEND_OPTIONS, TYPE_OPTIONS } from '../socket-options.ts'
-import type { CoreSocket } from '../sockets/socket.ts'
+import type { CoreSocket } from '../sockets/core-socket.ts'
 import * as zmq from './constants.ts'
 
 type Option = Partial<Property<CoreSocket>>

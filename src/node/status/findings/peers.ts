@@ -3,7 +3,7 @@
 import type { PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
 import type { Finding } from '../../reporting/finding.ts'
 import { isRefusalOfList } from '../../security/gate.ts'
-import { type CodedEvidence, type CodedPeer, isMalformed } from './codes.ts'
+import { type CodedEvidence, type CodedPeer, isMalformed } from './derived-codes.ts'
 import { reachOf } from './peer-locality.ts'
 import { countOf, fine, isThere, listOf, peerName } from './text-helpers.ts'
 

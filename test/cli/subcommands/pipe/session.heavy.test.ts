@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { PipeSession } from '../../../../cli/subcommands/pipe/session.ts'
-import { formatLine } from '../../../../json/json.ts'
+import { formatLine } from '../../../../json/event-lines.ts'
 import { MemoryLimit } from '../../../../json/memory-limit.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
 import {

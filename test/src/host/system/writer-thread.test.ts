@@ -8,7 +8,7 @@ import t, { type Test } from 'tap'
 import { type BulkWriter, bulkWritersOf } from '../../../../src/base/bulk-writer.ts'
 import { systemDisk } from '../../../../src/host/system/disk.ts'
 import { encodePath } from '../../../../src/host/system/file-names.ts'
-import { isLocal } from '../../../../src/host/system/file-system-sync.ts'
+import { isLocal } from '../../../../src/host/system/syncfs.ts'
 import { startBulkWriter } from '../../../../src/host/system/writer-thread.ts'
 import { NEEDS_PROC } from '../../../support/platform.ts'
 

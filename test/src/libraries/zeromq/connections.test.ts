@@ -5,7 +5,7 @@ import { systemSocketHost } from '../../../../src/host/system/socket-host.ts'
 import { SocketStream } from '../../../../src/host/system/socket-stream.ts'
 import * as zmq from '../../../../src/libraries/zeromq/index.ts'
 import { createContextState } from '../../../../src/libraries/zeromq/sockets/context.ts'
-import { CoreSocket } from '../../../../src/libraries/zeromq/sockets/socket.ts'
+import { CoreSocket } from '../../../../src/libraries/zeromq/sockets/core-socket.ts'
 import {
   ANY_PORT,
   compute,

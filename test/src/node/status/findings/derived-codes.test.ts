@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { Simulation } from '../../../../../sim/index.ts'
-import { isMalformed, withCodes } from '../../../../../src/node/status/findings/codes.ts'
+import { isMalformed, withCodes } from '../../../../../src/node/status/findings/derived-codes.ts'
 import type { Evidence } from '../../../../../src/node/status/findings/evidence.ts'
 import { findingsOf } from '../../../../../src/node/status/findings.ts'
 

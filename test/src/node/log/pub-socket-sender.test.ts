@@ -1,6 +1,6 @@
 import t from 'tap'
 import { decodeLog, type LogRecord, topicOf } from '../../../../protocol/index.ts'
-import type { LogSender } from '../../../../src/node/log/sender.ts'
+import type { LogSender } from '../../../../src/node/log/pub-socket-sender.ts'
 import { entryOf, NODE } from '../../../support/log.ts'
 import { AT, announce, collectorAt, receiverOf, senderOf } from '../../../support/log-world.ts'
 import { checkWaits, type Raw, watchedHost } from '../../../support/raw.ts'

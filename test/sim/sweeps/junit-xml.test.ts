@@ -1,5 +1,5 @@
 import t from 'tap'
-import { formatJunit } from '../../../sim/sweeps/junit.ts'
+import { formatJunit } from '../../../sim/sweeps/junit-xml.ts'
 
 t.test('a report counts its tests by their problem', async (t) => {
   const xml = formatJunit(

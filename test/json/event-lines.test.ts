@@ -1,7 +1,7 @@
 /** Events and content as lines of JSON. */
 
 import t from 'tap'
-import { contentFromJson, eventToJson, formatLine } from '../../json/json.ts'
+import { contentFromJson, eventToJson, formatLine } from '../../json/event-lines.ts'
 import { type LyreEvent, type OverrunEvent, type Peer, UsageError } from '../../src/index.ts'
 
 const uuid = '0123456789abcdef0123456789abcdef'

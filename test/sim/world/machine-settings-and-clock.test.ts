@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { type Lyre, Simulation } from '../../../sim/index.ts'
-import { MachineClock } from '../../../sim/world/machines.ts'
+import { MachineClock } from '../../../sim/world/machine-settings-and-clock.ts'
 import { FIDELITIES, Told } from '../../support/simulation.ts'
 
 t.test('timers on a fast clock never fire early', async (t) => {
