@@ -14,6 +14,7 @@ import {
   licences,
   moduleDeclarations,
   optionalPackages,
+  sourceList,
   typeScript,
 } from './tools/build/plugins.mjs'
 
@@ -87,6 +88,7 @@ const commonJs = {
     commonjs({ include: /node_modules/ }),
     entryFiles({ libraries: LIBRARIES, standIns: STAND_INS, version }),
     licences(),
+    sourceList(),
   ],
   output: {
     ...OUTPUT,

@@ -1,5 +1,5 @@
-// Exports of 'lyre/protocol': the codecs and machines, for programs that speak the same protocols without a Lyre node.
-// Each name here is a promise. Lyre's own code imports from the folders.
+// Exports of 'lyre/protocol': the codecs and state machines, for programs that speak the same protocols without a Lyre node.
+// Each export here is public, and has to stay compatible. Lyre's own code imports from the folders.
 
 export {
   bitsOf,

@@ -103,7 +103,7 @@ export type { ScenarioTime } from './scenarios/time/start.ts'
 export { type MachineOrNode, Simulation, type Statistics } from './simulation.ts'
 export { check } from './sweeps/check.ts'
 export type { CheckOptions, CheckResult } from './sweeps/check-types.ts'
-export type { FileLoss } from './world/disk/power-cut-losses.ts'
+export type { FileLoss } from './world/disk/power-cut-report.ts'
 export type { DiskSnapshot, SimulatedDisk } from './world/disk/simulated-disk.ts'
 export type {
   ActionRecord,

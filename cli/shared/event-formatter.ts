@@ -16,8 +16,8 @@ import {
 import { type ColourDepth, Colours } from '../terminal/colours.ts'
 import { MESSAGE_LENGTH_MAX, sanitize, styled } from '../terminal/control-characters.ts'
 import type { Prompt } from '../terminal/terminal.ts'
+import { personOf } from './absent-peers.ts'
 import type { RoomSummary } from './chat-rooms.ts'
-import { personOf } from './peer-presence.ts'
 import { compareTexts } from './sort-order.ts'
 
 /** Longer names and messages are cut. */

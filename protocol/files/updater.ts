@@ -275,7 +275,8 @@ export class UpdateMachine<Offer> {
     const { known, onRelease } = this.#context
     const value = this.#valueOf(offer)
     const hasPublisher = this.#hasPublisher(offer)
-    // Ignore peers' offers while the last release's publisher waits for our answer. After a stop, peers re-offer the previous release.
+    // When a rollout is stopped, peers offer the previous release again. Ignore those offers while the publisher of the latest release
+    // still waits for our answer.
     const isAwaited = known.keys().some((key) => known.hasPublisher(key, this.#offered?.id ?? ''))
     if (value.release === undefined || (isAwaited && !hasPublisher)) return
     if (hasPublisher || value.at > (this.offered?.at ?? 0)) {

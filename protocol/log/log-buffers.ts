@@ -152,8 +152,8 @@ export interface LogRun {
 }
 
 /**
- * The level buffers with an error, or a warning of the application, that no collector has saved yet.
- * @param positionOf the sequence up to which records count as safe.
+ * Returns the buffers that hold unsaved urgent records: any error, or a warning from the application.
+ * @param positionOf returns the last sequence number of a buffer that counts as saved.
  * @param levelMax the least severe level at which records of the application are included.
  */
 export function urgentOf(

@@ -17,7 +17,7 @@ export class AwakeClock {
   #wokeAt = -NEVER
 
   constructor() {
-    // Assigned here because, with a numeric field initializer, `now` would be boxed for each call that it is passed to (docs/adr/0007).
+    // Not a field initializer: with one, V8 allocates a number each time `now` is passed to a function (docs/adr/0007).
     this.now = 0
   }
 

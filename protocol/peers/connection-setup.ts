@@ -34,14 +34,14 @@ import { limitGroups } from './incoming-messages.ts'
 import type { ConnectionId } from './link-state.ts'
 import { measure, write } from './outgoing-messages.ts'
 import { closePending, forget } from './peer-cleanup.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { type PendingConnection, refusalOf } from './pending-connections.ts'
 import { expectAnswer, startProbe } from './probe-rules.ts'
 import { ANSWER_TIMEOUT_MS } from './probe-table.ts'
-import { isLate, reconnectSilent } from './quiet-peer-rules.ts'
+import { isLate, reconnectSilent } from './quiet-peer-pings.ts'
 import type { ContactOffer } from './session-resumption.ts'
 import { canHaveRead } from './session-resumption.ts'
-import type { Core } from './shared-state.ts'
 
 type HelloMessage = ZreMessage & { readonly type: 'hello' }
 

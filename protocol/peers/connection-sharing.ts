@@ -8,9 +8,9 @@ import { applyHello, greet } from './hello-exchange.ts'
 import type { ConnectionId } from './link-state.ts'
 import { isQuiet } from './liveness.ts'
 import { ping, write } from './outgoing-messages.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { refusalOf } from './pending-connections.ts'
-import type { Core } from './shared-state.ts'
 
 /** If this node cannot connect to a peer for this long, the peer's own connection is used in both directions. */
 const SHARE_AFTER_MS = 1_000

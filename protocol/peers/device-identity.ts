@@ -2,8 +2,8 @@
 // Spec: device.md 4 and 6.
 
 import { forget } from './peer-cleanup.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
-import type { Core } from './shared-state.ts'
 
 /** After a valid HELLO, sets the peer's device and verified name, or ends its session. */
 export function identifyPeer(core: Core, peer: PeerRecord): void {

@@ -9,10 +9,10 @@ import type { Outcome } from './address-book.ts'
 import { DIAL, jitterOf } from './dial-scheduler.ts'
 import { isQuiet, sweepIntervalMs } from './liveness.ts'
 import { forget } from './peer-cleanup.ts'
+import type { Core } from './peer-machine-state.ts'
 import { PeerRecord, type Source } from './peer-record.ts'
 import { startProbe } from './probe-rules.ts'
-import { closeForRenewal } from './quiet-peer-rules.ts'
-import type { Core } from './shared-state.ts'
+import { closeForRenewal } from './quiet-peer-pings.ts'
 
 /** Why a dial failed. */
 export interface DialFailure {

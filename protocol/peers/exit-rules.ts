@@ -6,11 +6,11 @@ import type { LinkChange } from './effects.ts'
 import type { ConnectionId, Link } from './link-state.ts'
 import { measure } from './outgoing-messages.ts'
 import { discardMessages, forget } from './peer-cleanup.ts'
+import type { Core, Ending } from './peer-machine-state.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
 import type { PendingConnection } from './pending-connections.ts'
 import { expectAnswer } from './probe-rules.ts'
 import { ANSWER_TIMEOUT_MS } from './probe-table.ts'
-import type { Core, Ending } from './shared-state.ts'
 
 /** How long to wait for the last messages of a peer after a connection broke. */
 const LAST_MESSAGES_MS = 250

@@ -18,10 +18,10 @@ import { callRolls } from './indirect-heartbeats.ts'
 import { classifySilence, graceMs, handshakeMs, sweepIntervalMs } from './liveness.ts'
 import { ping } from './outgoing-messages.ts'
 import { closePending, forget } from './peer-cleanup.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 import { handleAnswer, startProbe } from './probe-rules.ts'
-import { isLate, planPings, reconnectSilent, renew, renewStalled } from './quiet-peer-rules.ts'
-import type { Core } from './shared-state.ts'
+import { isLate, planPings, reconnectSilent, renew, renewStalled } from './quiet-peer-pings.ts'
 
 /** How long a dial may take on a busy machine before the peer is forgotten (harmony.md 6.3). */
 const DIAL_TIMEOUT_MS = 15_000

@@ -44,6 +44,7 @@ import {
   write,
 } from './outgoing-messages.ts'
 import { discardMessages, forget } from './peer-cleanup.ts'
+import { Core } from './peer-machine-state.ts'
 import {
   diagnose,
   type Peer,
@@ -52,8 +53,7 @@ import {
   type Source,
 } from './peer-record.ts'
 import { handleAnswer, startProbe } from './probe-rules.ts'
-import { pingSuspects } from './quiet-peer-rules.ts'
-import { Core } from './shared-state.ts'
+import { pingSuspects } from './quiet-peer-pings.ts'
 import type { Jam } from './stalled-sessions.ts'
 
 /** A Sync in progress, which waits until this node has met all nodes. Always call close(). */

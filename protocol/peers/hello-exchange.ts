@@ -6,9 +6,9 @@ import type { Hello } from '../zre/zre.ts'
 import { identifyPeer } from './device-identity.ts'
 import { handshakeMs } from './liveness.ts'
 import { measure, write } from './outgoing-messages.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { expectAnswer } from './probe-rules.ts'
-import type { Core } from './shared-state.ts'
 
 /** Sends our HELLO, always as the first message (harmony.md 2.1). */
 export function greet(core: Core, peer: PeerRecord): void {

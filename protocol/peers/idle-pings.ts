@@ -4,8 +4,8 @@
 import { isAccepted } from './connection-table.ts'
 import { sweepIntervalMs } from './liveness.ts'
 import { measure } from './outgoing-messages.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
-import type { Core } from './shared-state.ts'
 
 /** Pings idle peers that have `detectsDeadLinks`: one per call, round-robin, or all remote ones at once if this node seems firewalled. */
 export function pingIdlePeers(core: Core): void {

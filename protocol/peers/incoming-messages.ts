@@ -6,9 +6,9 @@ import type { ZreMessage } from '../zre/zre.ts'
 import { answerTo, candidateOf, type ElectionMessage } from './elections.ts'
 import { handleMembers } from './member-list-responder.ts'
 import { post } from './outgoing-messages.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
-import { renew } from './quiet-peer-rules.ts'
-import type { Core } from './shared-state.ts'
+import { renew } from './quiet-peer-pings.ts'
 
 /** If a peer pings us while its confirmation is overdue by this much, our connection to it counts as dead. */
 const UNHEARD_MS = 1_000

@@ -7,8 +7,8 @@ import { idOf } from './indirect-heartbeat-lists.ts'
 import type { ConnectionId } from './link-state.ts'
 import { quietMs, sweepIntervalMs } from './liveness.ts'
 import { measure } from './outgoing-messages.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
-import type { Core } from './shared-state.ts'
 
 /** Two, so that heartbeats continue if one watcher fails. */
 const WATCHER_COUNT = 2

@@ -9,8 +9,8 @@ import { hostOf } from './discovery-progress.ts'
 import { askMembers, isSecondHand } from './member-list-responder.ts'
 import { isLocated, type Member, type MemberList, STANDINGS } from './members.ts'
 import { forget } from './peer-cleanup.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
-import type { Core } from './shared-state.ts'
 
 /** A node on a list. */
 export interface ListedMember extends Member {

@@ -17,8 +17,8 @@ import {
   type Standing,
 } from './members.ts'
 import { post } from './outgoing-messages.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
-import type { Core } from './shared-state.ts'
 
 /** Upper bound for the bytes of a SHOUT other than its content. */
 const HEADER_BYTES_MAX = 64

@@ -9,8 +9,8 @@ import { LISTEN_MS } from './discovery-progress.ts'
 import { Witnesses } from './member-list-collector.ts'
 import { isSecondHand, standingOf } from './member-list-responder.ts'
 import { isLocated, type Member, type MemberList, NAME_BYTES_MAX } from './members.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { Peer, PeerRecord } from './peer-record.ts'
-import type { Core } from './shared-state.ts'
 import { Barriers } from './sync-barriers.ts'
 
 /** The result of `lyre.synced()`. */
@@ -37,7 +37,7 @@ export interface SyncOptions {
 /** Whether the hubs and seeds that the program has named have answered. `failed`: none of them can be reached. */
 export type SyncContacts = 'answered' | 'pending' | 'failed'
 
-/** The state of a Sync. */
+/** The result so far of a wait in `lyre.synced()`. */
 export interface SyncState extends Synced {
   /** Whether a longer wait would not change the result. */
   readonly isFinal: boolean

@@ -7,8 +7,9 @@ import { WireError } from '../base/errors.ts'
 import type { Frames } from '../zre/zre.ts'
 
 /**
- * What a witness knows of a node. `member`: a peer in the group. `evasive`: the same, but silent for a while. `entering`: heard, and
- * not a peer yet. `outside`: a peer that does not matter to the question. `unreachable`: known, but the witness cannot reach it.
+ * How the node that answers a member query (the witness) sees another node. `member`: a peer in the group. `evasive`: a member not heard
+ * for a while. `entering`: heard, but not a peer yet. `outside`: a peer that the query does not cover. `unreachable`: known, but the
+ * witness cannot reach it.
  */
 export type Standing = (typeof STANDINGS)[number]
 

@@ -5,8 +5,8 @@ import { isOfLog } from '../channels/channels.ts'
 import type { Frames } from '../zre/zre.ts'
 import type { QueuedMessage, Withdrawal } from './mailbox.ts'
 import { type OverflowPolicy, sizeOf } from './mailbox-limits.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
-import type { Core } from './shared-state.ts'
 
 /** @returns how many peers get the message: 1, or 0 if there is no such peer or its queue is full. */
 export function whisper(

@@ -1,9 +1,9 @@
 // Cleanup of connections, messages and peer records. Each of these has to update several parts of the core.
 
 import type { Uuid } from '../base/bytes.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 import type { PendingConnection } from './pending-connections.ts'
-import type { Core } from './shared-state.ts'
 
 /** Closes an accepted connection that belongs to no peer yet. */
 export function closePending(core: Core, pending: PendingConnection, reason: string): void {

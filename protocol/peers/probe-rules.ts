@@ -3,9 +3,9 @@
 
 import { measure, ping } from './outgoing-messages.ts'
 import { closePending } from './peer-cleanup.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
 import { ANSWER_TIMEOUT_MS } from './probe-table.ts'
-import type { Core } from './shared-state.ts'
 
 /** Asks a peer for a sign of life, unless it is being probed already. @param cause why it exits if it does not answer. */
 export function startProbe(

@@ -3,8 +3,8 @@
 // Spec: members.md 4.
 
 import { post } from './outgoing-messages.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
-import type { Core } from './shared-state.ts'
 
 /** The answers that one Sync awaits from one peer. */
 interface Barrier {

@@ -17,13 +17,13 @@ import {
   type Seal,
 } from '../zmtp/mechanism.ts'
 import type { Cipher, Ciphers, KeyPair } from './ciphers.ts'
-import { CurveMessages, type CurveSession, nonceOf, writeHeader } from './curve-messages.ts'
 import {
   CurveRecords,
   RECORDS_PROPERTY,
   RECORDS_VERSION,
   type RecordSession,
-} from './curve-records.ts'
+} from './curve-batch-encryption.ts'
+import { CurveMessages, type CurveSession, nonceOf, writeHeader } from './curve-messages.ts'
 
 /** The size of a public or secret key. */
 export const KEY_BYTES = 32

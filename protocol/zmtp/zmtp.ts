@@ -413,7 +413,7 @@ export class ZmtpConnection {
     return bytes
   }
 
-  /** Everything that pollOutput() returned was passed to the stream. @param isTaken whether the stream no longer needs that memory. */
+  /** Call this after passing all of pollOutput() to the stream. @param isTaken true if the stream has finished with those buffers. */
   release(isTaken: boolean): void {
     if (this.#output === undefined) return
     this.#output.release(isTaken)

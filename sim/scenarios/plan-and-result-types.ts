@@ -3,7 +3,7 @@
 import type { Moment } from '../../src/node/status/simulation-timeline.ts'
 import type { FetchFault } from '../runs/faults/fault-options.ts'
 import type { Schedule } from '../runs/faults/scheduled-fault.ts'
-import type { FileLoss } from '../world/disk/power-cut-losses.ts'
+import type { FileLoss } from '../world/disk/power-cut-report.ts'
 import type { Airtime } from '../world/wifi/airtime.ts'
 import type { WifiSettings } from '../world/wifi/settings.ts'
 import type { ProgramProblem } from './scenario.ts'

@@ -272,7 +272,7 @@ class ScenarioRun {
     await this.#passUnlessFull(this.#calmAt)
   }
 
-  /** Lets time pass, and ends a trial of several copies early if the channel stays saturated. */
+  /** Advances time to `endAt`. A capacity run with several copies of a program ends early if the WiFi stays saturated. */
   async #passUnlessFull(endAt: number): Promise<void> {
     const simulation = this.#simulation
     const { stormMs, capacity } = this.#plan

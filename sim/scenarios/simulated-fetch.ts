@@ -39,7 +39,7 @@ const HITS_MAX = 5
 /** Stack frames kept per request. The bug is often not at the fetch() itself, but in a caller of the helper around it. */
 const SITES_MAX = 3
 
-/** @returns undefined without the option. @throws UsageError if it is wrong. */
+/** Parses the option `fetch` into its handlers. @returns undefined if it is not set. @throws UsageError if it is invalid. */
 export function serversOf({ fetch: given }: Pick<ProgramOptions, 'fetch'>): Servers | undefined {
   if (given === undefined) return undefined
   // Node.js loads these classes at their first use, which must not happen in a simulated process.

@@ -8,7 +8,7 @@ import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
 import { HistoryDigest } from './digest.ts'
-import type { FileLoss } from './disk/power-cut-losses.ts'
+import type { FileLoss } from './disk/power-cut-report.ts'
 import { carriesValues } from './live-value-filter.ts'
 
 /** A node in a simulation, and its machine. */

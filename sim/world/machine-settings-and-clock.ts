@@ -115,7 +115,7 @@ export class MachineClock {
     return this.#startMs + Math.floor(nowUs / 1_000 + this.wrongMs)
   }
 
-  /** Resumes the monotonic clock at `ms` after a sleep, during which it stood still. */
+  /** Makes the monotonic clock skip a sleep: it continues from the reading `ms`, which it showed when the sleep began. */
   standStill(ms: number, nowUs: number): void {
     this.stopCount++
     if (this.#uptimeOffsetMs !== undefined) this.#uptimeOffsetMs += this.ms(nowUs) - ms

@@ -75,7 +75,7 @@ export { VALUES_CHANNEL } from '../node/values/values.ts'
 export { awaitAnswers, doubtOf } from './await-answers.ts'
 export { Opened } from './closable-emitter.ts'
 export { Scope } from './scope.ts'
-export type { StallDetector } from './stall-detector.ts'
+export type { StallDetector } from './stuck-work-detector.ts'
 export type { Lyre }
 
 /** Keeps separate state for each node. @returns a function that returns the state of a node, and creates it at the first call. */

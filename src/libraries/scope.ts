@@ -16,7 +16,7 @@ import { listen } from '../node/reporting/library-listeners.ts'
 import { type ProblemOptions, Problems } from '../node/reporting/problems.ts'
 import { type WarningCode, type WarningOptions, Warnings } from '../node/reporting/warnings.ts'
 import type { MetricSource } from '../node/status/library-metrics.ts'
-import { StallDetector, type StallProblem } from './stall-detector.ts'
+import { StallDetector, type StallProblem } from './stuck-work-detector.ts'
 
 /** How long started() waits for a stopped node to be started. waitForPeers() uses the same limit. */
 const START_WAIT_MS = 10_000

@@ -24,8 +24,8 @@ t.test('only Connections assigns to the record of a peer from outside', async (t
         .map(([, field]) => `${name} ${field}`),
     )
   t.same([...new Set(found)].sort(), [
-    'connections.ts inbound',
-    'connections.ts link',
-    'connections.ts named',
+    'connection-table.ts inbound',
+    'connection-table.ts link',
+    'connection-table.ts named',
   ])
 })

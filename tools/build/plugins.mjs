@@ -2,7 +2,7 @@
 
 import { chmodSync, readdirSync, readFileSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
-import { resolve } from 'node:path'
+import { relative, resolve } from 'node:path'
 import { transform } from 'esbuild'
 
 /** Removes the types. Of package.json, the code only needs the version. */
@@ -94,6 +94,21 @@ export function moduleDeclarations(names) {
           source: bundle[`${name}.d.ts`].code,
         })
       }
+    },
+  }
+}
+
+/** Writes which sources each file has, so that tests can see what a program loads. The package leaves it out. */
+export function sourceList() {
+  return {
+    name: 'source-list',
+    generateBundle(_, bundle) {
+      const entries = Object.entries(bundle).map(([name, { moduleIds = [] }]) => [
+        name,
+        moduleIds.map((id) => relative('.', id.replace('\0', '')).replaceAll('\\', '/')),
+      ])
+      const source = JSON.stringify(Object.fromEntries(entries))
+      this.emitFile({ type: 'asset', fileName: 'sources.json', source })
     },
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import { type Lyre, type LyreEvent, type Peer, text } from 'lyre'
-import { orderBrokenBy } from '../../sim/judge/event-order.ts'
+import { orderBrokenBy } from '../../sim/checker/event-order.ts'
 
 /** Every node joins this group before its start and never leaves it, so its shouts have no gaps. */
 export const EVERYBODY = 'EVERYBODY'

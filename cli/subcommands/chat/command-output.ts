@@ -1,9 +1,9 @@
 // Formats the output of the chat commands that list rooms, people and the own node.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
+import type { Presence } from '../../shared/absent-peers.ts'
 import type { Rooms } from '../../shared/chat-rooms.ts'
 import { type EventFormatter, formatTime, listNames } from '../../shared/event-formatter.ts'
-import type { Presence } from '../../shared/peer-presence.ts'
 import { comparePeers, sorted } from '../../shared/sort-order.ts'
 import { isVisitor } from '../../shared/visitor-headers.ts'
 import { sanitize } from '../../terminal/control-characters.ts'

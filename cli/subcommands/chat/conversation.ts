@@ -9,9 +9,9 @@ import {
   type Peer,
   UsageError,
 } from '../../../src/index.ts'
+import { Presence } from '../../shared/absent-peers.ts'
 import { ROOM_LINES_MAX, type RoomSummary, Rooms } from '../../shared/chat-rooms.ts'
 import { EventFormatter, formatTime, pluralize } from '../../shared/event-formatter.ts'
-import { Presence } from '../../shared/peer-presence.ts'
 import { sorted } from '../../shared/sort-order.ts'
 import { isVisitor } from '../../shared/visitor-headers.ts'
 import { sanitize } from '../../terminal/control-characters.ts'

@@ -6,7 +6,7 @@ import type { Random } from '../random.ts'
 import { copyOf, type Entry, FileEntry, FolderEntry, filesIn, type Place } from './inodes.ts'
 import { Journal, type Naming } from './journal.ts'
 import { DiskError } from './paths.ts'
-import { type FileLoss, watchLosses } from './power-cut-losses.ts'
+import { type FileLoss, watchLosses } from './power-cut-report.ts'
 
 /** Changes become durable after this time even without fsync. Linux writes them back within 35 seconds. */
 const WRITE_BACK_US = 60_000_000

@@ -14,11 +14,11 @@ import { openRecoveryAt, type Recovery, type RecoveryOptions } from './recovery.
 
 export { RIGHTS, type Right, type Rule } from '../../../protocol/devices/rights.ts'
 export type { Some } from '../../node/devices/list-editor.ts'
+export type { LostChange } from './changes-by-removed-owners.ts'
 export type { DeviceChanges } from './devices.ts'
 export type { Founded, InitOptions, KeyFiles } from './init-devices.ts'
 export type { Spread, SpreadOptions } from './list-propagation.ts'
 export type { DeviceListing, ListedDevice, ListedRole } from './listing.ts'
-export type { LostChange } from './lost-owner-changes.ts'
 export type {
   AcceptOptions,
   AdmitOptions,

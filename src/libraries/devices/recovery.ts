@@ -29,17 +29,17 @@ import type { Lyre } from '../../node/lyre.ts'
 import type { LyreOptions } from '../../node/options.ts'
 import type { PairingPlace } from '../../node/pairing/pairing.ts'
 import { readKeyFile } from '../../node/security/key-file.ts'
-import { checkSpreadOptions, confirm } from './devices.ts'
-import type { KeyFiles } from './init-devices.ts'
-import { SPREAD_MS, type Spread, type SpreadOptions } from './list-propagation.ts'
-import { byName, type DeviceListing, listingOf } from './listing.ts'
 import {
   findLost,
   type LostChange,
   lostChangesOf,
   type Named,
   undoingsOf,
-} from './lost-owner-changes.ts'
+} from './changes-by-removed-owners.ts'
+import { checkSpreadOptions, confirm } from './devices.ts'
+import type { KeyFiles } from './init-devices.ts'
+import { SPREAD_MS, type Spread, type SpreadOptions } from './list-propagation.ts'
+import { byName, type DeviceListing, listingOf } from './listing.ts'
 import { parseRecoveryKey } from './recovery-key.ts'
 
 /** Options of openRecovery(). */

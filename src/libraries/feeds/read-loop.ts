@@ -203,7 +203,8 @@ export class Reading {
     const { cause } = gap
     const former = finishedIn(this.#bookmark.formerBranchPositionsOf(origin), remote.epochRanges)
     const seenCount = countOf(intersect(intersect([gap], remote.unread), former))
-    // Count the entries passed under a former name as one loss, because it is unknown which were addressed to the current name.
+    // The reader went past some entries under its former name. We cannot tell how many were addressed to its current name, so they
+    // count as one loss.
     const count = gap.count - seenCount + Number(seenCount > 0 && this.#bookmark.hasSkippedOwn)
     if (count > 0) this.#handlers.gap({ writer, count, cause })
     await bulkOf(this.#handlers.entry)?.([])

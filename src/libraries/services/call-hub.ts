@@ -33,7 +33,7 @@ import { CallMeter, NAMELESS } from './call-metrics.ts'
 import { CallRights } from './call-rights.ts'
 import { Runner } from './handler-runner.ts'
 import { JsonGuard } from './json-guard.ts'
-import { ServerSync } from './server-sync.ts'
+import { ServerSync } from './service-discovery-wait.ts'
 
 /** Call ids start at the wall clock times this factor, so that a restarted node does not reuse ids. */
 const IDS_PER_MS = 2_048

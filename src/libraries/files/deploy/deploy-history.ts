@@ -2,7 +2,11 @@
 
 import { groupOfOffer, type OfferValue } from '../../../../protocol/files/files.ts'
 import type { KeptVersion, MachineValue } from '../../../../protocol/files/machine-status.ts'
-import { latestOf, type MachineVersions, rollbackOf } from '../../../../protocol/files/rollback.ts'
+import {
+  latestOf,
+  type MachineVersions,
+  rollbackOf,
+} from '../../../../protocol/files/rollback-target.ts'
 import type { ReleaseMetadata } from '../../../../protocol/files/version-catalog.ts'
 import { UsageError } from '../../kit.ts'
 import { shortId } from '../display-names.ts'

@@ -23,7 +23,7 @@ import { refuseForeignAddons } from './native-addon-check.ts'
 import type { Update, UpdateOptions } from './options.ts'
 import { listPrograms, type Program } from './process-list.ts'
 import { type IncomingVersion, ReleaseFolders } from './release-folder-manager.ts'
-import { type TrialContext, triesVersions, tryOnce, tryVersion } from './trial.ts'
+import { type TrialContext, triesVersions, tryOnce, tryVersion } from './trial-and-health-check.ts'
 import type { Confirm, VersionSource } from './version-source.ts'
 import { isDiskFull, type VersionStore } from './version-store.ts'
 

@@ -2,11 +2,11 @@
 
 import type { SocketNode } from '../../../base/socket-node.ts'
 import type { SocketHost } from '../../../host/socket-host.ts'
-import { Polling } from './blocked-loop-guard.ts'
 import { TurnBudget } from './event-loop-budget.ts'
 import { InprocTransport } from './inproc.ts'
 import { nameTransport } from './names/transport.ts'
 import { CONTEXT_SETTINGS } from './options.ts'
+import { Polling } from './send-hold-after-block.ts'
 import { Sessions } from './session-registry.ts'
 import { ipcTransport, tcpTransport } from './stream-transports.ts'
 import type { ContextState, Transport } from './types.ts'

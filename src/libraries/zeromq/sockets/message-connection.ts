@@ -14,8 +14,8 @@ import {
   type ZmtpLimits,
 } from '../../../../protocol/zmtp/zmtp.ts'
 import type { StreamHandlers, Timer } from '../../../host/host.ts'
-import { BLOCK_MS, LONG_BLOCK_MS, type Pause } from './blocked-loop-guard.ts'
 import { brokenHandshake, failedHandshake } from './failures.ts'
+import { BLOCK_MS, LONG_BLOCK_MS, type Pause } from './send-hold-after-block.ts'
 import { StreamConnection } from './stream-connection.ts'
 import { deferredTimer, NEVER } from './timers.ts'
 import type { EndpointOwner, Handshake } from './types.ts'

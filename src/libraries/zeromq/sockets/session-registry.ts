@@ -3,8 +3,8 @@
 import type { Pipe } from '../../../../protocol/sockets/pipe.ts'
 import type { Timer } from '../../../host/host.ts'
 import type { SocketHost } from '../../../host/socket-host.ts'
-import type { Polling } from './blocked-loop-guard.ts'
 import type { ContextSettings } from './options.ts'
+import type { Polling } from './send-hold-after-block.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 
 /** If process exit is delayed for this long, a warning says why. */

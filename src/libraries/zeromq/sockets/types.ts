@@ -5,10 +5,10 @@ import type { Pattern } from '../../../../protocol/sockets/pattern.ts'
 import type { PatternType } from '../../../../protocol/sockets/sockets.ts'
 import type { Mechanism } from '../../../../protocol/zmtp/mechanism.ts'
 import type { SocketHost } from '../../../host/socket-host.ts'
-import type { Polling } from './blocked-loop-guard.ts'
 import type { TurnBudget } from './event-loop-budget.ts'
 import type { Event } from './events.ts'
 import type { ContextSettings, SocketSettings } from './options.ts'
+import type { Polling } from './send-hold-after-block.ts'
 import type { Sessions } from './session-registry.ts'
 
 /** The state that all sockets of a context share. */

@@ -38,7 +38,7 @@ async function bridged(t, rules = [], options = {}) {
 t.test('a tab cannot take a listed name, and knows the devices', async (t) => {
   const { simulation, laptop, door, until } = await start(t)
   const book = new PeerBook(() => 0)
-  const lines = { send: (line) => book.read(line), hasRoomFor: () => true }
+  const lines = { send: (line) => book.read(line), hasMemoryFor: () => true }
   const guest = new TabNode(laptop, { name: 'laptop', isReadOnly: false }, lines)
   const self = await until(guest.start())
   await simulation.run(1_500)

@@ -24,10 +24,9 @@ async function sourcesOf(t: Test, entry: string): Promise<string[]> {
     `require('${entry}'); console.log(Object.keys(require.cache).join('\\n'))`,
   )
   const files = stdout.trim().replaceAll('\\', '/').split('\n')
+  const sources = JSON.parse(readFileSync(`${ROOT}/dist/sources.json`, 'utf8'))
   return files.flatMap((file) =>
-    file.includes('/node_modules/')
-      ? file
-      : JSON.parse(readFileSync(`${file}.map`, 'utf8')).sources,
+    file.includes('/node_modules/') ? file : sources[file.split('/dist/').at(-1)],
   )
 }
 

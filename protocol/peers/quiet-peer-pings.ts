@@ -5,9 +5,9 @@ import { FEW_PEERS } from './congestion-control.ts'
 import { isListed } from './indirect-heartbeats.ts'
 import { graceMs, isQuiet, quietMs, sweepIntervalMs } from './liveness.ts'
 import { measure } from './outgoing-messages.ts'
+import type { Core } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 import type { Renewal } from './quiet-peer-queue.ts'
-import type { Core } from './shared-state.ts'
 
 /** If more than FEW_PEERS peers are silent, only this many of them are dialled at a time. */
 const TRIAL_DIALS_MAX = 2

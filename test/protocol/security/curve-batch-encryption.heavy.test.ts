@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import t from 'tap'
 import { TamperError } from '../../../protocol/base/errors.ts'
-import { CurveRecords } from '../../../protocol/security/curve-records.ts'
+import { CurveRecords } from '../../../protocol/security/curve-batch-encryption.ts'
 import { testCiphers } from '../../support/ciphers.ts'
 import { clientOf, connectionWith, joining, serverOf } from '../../support/curve.ts'
 import { holds } from '../../support/holds.ts'

@@ -1,7 +1,7 @@
 /** People who leave, return or are ignored. */
 
 import t from 'tap'
-import { Presence, personOf } from '../../../cli/shared/peer-presence.ts'
+import { Presence, personOf } from '../../../cli/shared/absent-peers.ts'
 import type { Peer } from '../../../src/index.ts'
 
 const ID = 'a1'.repeat(16)

@@ -1,7 +1,7 @@
 /** The version to which a rollback returns. */
 
 import t from 'tap'
-import { rollbackOf } from '../../../protocol/files/rollback.ts'
+import { rollbackOf } from '../../../protocol/files/rollback-target.ts'
 
 /** `3:stopped 2` is a machine with version 3, whose rollout has stopped, and version 2 before it. An earlier Lyre names no stage. */
 function choose(machines: string[], offered = []) {

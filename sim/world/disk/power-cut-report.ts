@@ -1,4 +1,4 @@
-// Compares a disk before and after a power cut, and says what each file has lost.
+// Compares a disk before and after a power cut, and says what each file has lost. cutPower() in inodes.ts and journal.ts decides that.
 
 import { type Entry, type FileEntry, FolderEntry } from './inodes.ts'
 
