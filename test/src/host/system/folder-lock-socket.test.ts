@@ -24,6 +24,8 @@ t.test(
     const program = `require(${JSON.stringify(LIBRARY)}).createLyre(${options}).start().then(() => console.error('started'))`
     const holder = startProgram(t, process.execPath, ['-e', program])
     await eventually('the start', () => holder.errors.includes('started'))
+    // A holder that runs would restore its lock file with its next write.
+    holder.kill('SIGSTOP')
     // In another container, this number is that of another process.
     fs.writeFileSync(join(state, 'lyre.lock'), '1 7@elsewhere')
     const folder = systemStorage.folder(state)
