@@ -1,5 +1,8 @@
-// Exports of 'lyre/protocol': the codecs and state machines, for programs that speak the same protocols without a Lyre node.
-// Each export here is public, and has to stay compatible. Lyre's own code imports from the folders.
+/**
+ * The codecs and state machines, for programs that speak the same protocols without a Lyre node.
+ * Each export here is public, and has to stay compatible. Lyre's own code imports from the folders.
+ * @module lyre/protocol
+ */
 
 export {
   bitsOf,

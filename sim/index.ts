@@ -1,4 +1,7 @@
-// The exports of `lyre/sim`: a simulated network for tests of programs that use Lyre.
+/**
+ * A simulated network for tests of programs that use Lyre.
+ * @module lyre/sim
+ */
 
 export type { Right } from '../protocol/devices/rights.ts'
 export type { LogLevel } from '../protocol/log/log.ts'

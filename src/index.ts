@@ -1,4 +1,7 @@
-// The exports of the package `lyre`. They use this machine's real network, not a simulated one.
+/**
+ * Nodes, and all that they have built in. They use this machine's real network, not a simulated one.
+ * @module lyre
+ */
 
 import type { LogFields, LogLevel } from '../protocol/log/log.ts'
 import { refuseUnknownOptions, warnOfUnknownOptions } from './base/unknown-options.ts'

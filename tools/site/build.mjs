@@ -15,6 +15,7 @@ import { dirname, extname, join } from 'node:path/posix'
 
 /** VitePress wants its pages below its own packages. */
 const SOURCE = 'tools/site/dist-pages'
+const UNSEARCHED = '---\nsearch: false\n---\n\n'
 const run = (command) => execSync(command, { stdio: 'inherit' })
 const filesIn = (folder, ending) =>
   readdirSync(folder, { recursive: true })
@@ -48,15 +49,20 @@ function withSiteLinks(path, text) {
 }
 
 for (const folder of [SOURCE, 'dist-site']) rmSync(folder, { recursive: true, force: true })
-for (const path of pages)
-  write(path.replace(/README\.md$/, 'index.md'), withSiteLinks(path, readFileSync(path, 'utf8')))
+for (const path of pages) {
+  // The specifications are for implementers, and would crowd out the guide in the search.
+  const head = path.startsWith('protocol/') ? UNSEARCHED : ''
+  const text = withSiteLinks(path, readFileSync(path, 'utf8'))
+  write(path.replace(/README\.md$/, 'index.md'), head + text)
+}
 for (const path of listings) {
   const block = `\`\`\`\`${extname(path).slice(1)}\n${readFileSync(path, 'utf8')}\`\`\`\``
-  write(`${path}.txt.md`, `---\nsearch: false\n---\n\n# ${path}\n\n${block}\n`)
+  write(`${path}.txt.md`, `${UNSEARCHED}# ${path}\n\n${block}\n`)
 }
 for (const path of ['docs/page.png', 'docs/recording.svg']) cpSync(path, join(SOURCE, path))
+cpSync('web/page/icon.svg', join(SOURCE, 'public/icon.svg'))
 
 if (!existsSync('tools/site/node_modules')) run('npm ci --prefix tools/site')
 run('node tools/site/node_modules/vitepress/bin/vitepress.js build tools/site')
-run('typedoc')
+run(`typedoc --titleLink ${process.env.LYRE_SITE_BASE ?? '/'}index.html`)
 console.log('The site is in dist-site/pages/. To look at it: npm start --prefix tools/site')

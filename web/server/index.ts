@@ -1,4 +1,7 @@
-// Exports of 'lyre/web': a page that shows a network or a simulated run, and browsers as peers.
+/**
+ * A page that shows a network or a simulated run, and browsers as peers.
+ * @module lyre/web
+ */
 
 import { UsageError } from '../../src/errors.ts'
 import { Lyre } from '../../src/node/lyre.ts'

@@ -1,4 +1,7 @@
-// The exports of `lyre/devices`: a key for each machine, and a signed list of who may do what.
+/**
+ * A key for each machine, and a signed list of who may do what.
+ * @module lyre/devices
+ */
 
 import { systemHost } from '../../host/system/index.ts'
 import { deviceNodeOf } from '../../node/devices/device-node.ts'

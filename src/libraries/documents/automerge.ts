@@ -1,7 +1,10 @@
-// The exports of `lyre/automerge`: a network adapter for the Repo of Automerge.
-//
-// The head of each message is JSON: an `arrive` with the id of the sender's repo, which comes first, or a message of a repo. The body
-// is the `data` of that message.
+/**
+ * A network adapter for the Repo of Automerge.
+ *
+ * The head of each message is JSON: an `arrive` with the id of the sender's repo, which comes first, or a message of a repo. The body
+ * is the `data` of that message.
+ * @module lyre/automerge
+ */
 
 import type {
   Message,

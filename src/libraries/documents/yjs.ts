@@ -1,5 +1,8 @@
-// The exports of `lyre/yjs`: a Yjs document that several nodes edit. The provider has the methods, properties and events of the one
-// of y-websocket, because editors and their examples are written for those.
+/**
+ * A Yjs document that several nodes edit. The provider has the methods, properties and events of the one
+ * of y-websocket, because editors and their examples are written for those.
+ * @module lyre/yjs
+ */
 
 import { EventEmitter } from 'eventemitter3'
 import { Awareness } from 'y-protocols/awareness'

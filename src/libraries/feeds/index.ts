@@ -1,4 +1,7 @@
-// The entry `lyre/feeds`: messages that survive restarts and absent readers.
+/**
+ * Messages that survive restarts and absent readers.
+ * @module lyre/feeds
+ */
 
 import { createAsyncStore } from '../../host/system/async-store.ts'
 import { systemHost } from '../../host/system/index.ts'

@@ -1,4 +1,7 @@
-// The entry `lyre/files`: shares files with a group, and deploys them to machines.
+/**
+ * Shares files with a group, and deploys them to machines.
+ * @module lyre/files
+ */
 
 import { FILES_CHANNEL } from '../../../protocol/files/files.ts'
 import type { Proof } from '../../../protocol/files/signatures.ts'

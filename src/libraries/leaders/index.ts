@@ -1,4 +1,7 @@
-// The entry `lyre/leaders`: one node at a time holds a role.
+/**
+ * One node at a time holds a role.
+ * @module lyre/leaders
+ */
 
 export { fence, openFence, TermError } from './fence.ts'
 export type {

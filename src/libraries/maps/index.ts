@@ -1,4 +1,7 @@
-// The entry `lyre/maps`: settings that outlive their writer.
+/**
+ * Settings that outlive their writer.
+ * @module lyre/maps
+ */
 
 import { sha256 } from '../../host/system/hash.ts'
 import type { KeySchemas, Lyre, StandardSchema } from '../kit.ts'

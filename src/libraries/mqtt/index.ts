@@ -1,4 +1,7 @@
-// The entry `lyre/mqtt`: a bridge between a network and an MQTT broker.
+/**
+ * A bridge between a network and an MQTT broker.
+ * @module lyre/mqtt
+ */
 
 export { bridgeMqtt } from './bridge.ts'
 export { forgetMqttNode } from './forget-node.ts'

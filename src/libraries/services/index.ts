@@ -1,4 +1,7 @@
-// Exports of 'lyre/services': typed calls between nodes.
+/**
+ * Typed calls between nodes.
+ * @module lyre/services
+ */
 
 import { createAsyncStore } from '../../host/system/async-store.ts'
 import { copyOptions, type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'

@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { defineConfig } from 'vitepress'
 
+const base = process.env.LYRE_SITE_BASE ?? '/'
 const read = (path) => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8')
 
 /** The menu has the sections and pages of the table of contents in this folder. */
@@ -35,7 +36,10 @@ function keepBraces(markdown) {
 export default defineConfig({
   title: 'Lyre',
   description: JSON.parse(read('package.json')).description,
-  base: process.env.LYRE_SITE_BASE,
+  base,
+  head: [['link', { rel: 'icon', href: `${base}icon.svg` }]],
+  // The index of the search is one large file, which is loaded only for a search.
+  vite: { build: { chunkSizeWarningLimit: 2_000 } },
   srcDir: 'dist-pages',
   outDir: '../../dist-site/pages',
   cacheDir: 'dist-pages/.cache',
