@@ -69,7 +69,7 @@ t.test('a bundle has the pairing and the collector only if its program uses them
     const options = { bundle: true, platform: 'node', format: 'esm', write: false } as const
     const [{ text }] = (await build({ ...options, stdin: { contents, resolveDir: project } }))
       .outputFiles
-    return ['function pairAt(', 'function createCollector('].map((part) => text.includes(part))
+    return ['function pairAt(', 'new Collector('].map((part) => text.includes(part))
   }
   t.same(await partsOf('startLyre, text'), [false, false])
   t.same(await partsOf('pairWith, createCollector'), [true, true])

@@ -1,11 +1,12 @@
 /** Lyre can be installed from its sources: by git, from a checkout, and without development dependencies. */
 
-import { cpSync, existsSync, readdirSync, utimesSync } from 'node:fs'
+import { cpSync, existsSync, readdirSync, readFileSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { pack, ROOT, runProgram, succeed, TIMEOUT_MS, temporaryFolder, write } from './project.ts'
 
 const PREPARE = 'tools/build/prepare.mjs'
+const PACKING = 'tools/build/packing.mjs'
 const QUIET = ['--no-audit', '--no-fund', '--prefer-offline']
 const AUTHOR = ['-c', 'user.name=nobody', '-c', 'user.email=nobody@example.invalid']
 
@@ -61,6 +62,19 @@ t.test('npm install without development dependencies builds nothing', async (t) 
   t.notOk(existsSync(join(checkout, 'dist')))
 })
 
+t.test('npm pack leaves out the script that npm would warn of, and restores it', async (t) => {
+  const folder = temporaryFolder(t)
+  const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+  const scripts = { ...manifest.scripts, build: 'node --version', prepare: 'node --version' }
+  const text = JSON.stringify({ name: 'lyre', version: '1.0.0', type: 'module', scripts })
+  write(folder, { 'package.json': text })
+  cpSync(join(ROOT, PACKING), join(folder, PACKING))
+  await succeed(folder, 'npm', ['pack'])
+  const packed = await succeed(folder, 'tar', ['-xOf', 'lyre-1.0.0.tgz', 'package/package.json'])
+  t.notOk('prepare' in JSON.parse(packed).scripts)
+  t.equal(readFileSync(join(folder, 'package.json'), 'utf8'), text)
+})
+
 t.test('npm install builds again only if a source has changed', async (t) => {
   const folder = temporaryFolder(t)
   // The real build takes long, and the installation from git has already tested it.
@@ -69,6 +83,7 @@ t.test('npm install builds again only if a source has changed', async (t) => {
     'package.json': JSON.stringify({ scripts: { build }, devDependencies: {} }),
     'protocol/zre/zre.ts': '',
     'src/index.ts': '',
+    'json/data.ts': '',
     'sim/index.ts': '',
     'web/tsconfig.json': '',
     'cli/main.ts': '',
