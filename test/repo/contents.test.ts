@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import t from 'tap'
 import { COMMANDS } from '../../cli/subcommands/chat/commands.ts'
+import { LYRE_VERSION } from '../../src/base/version.ts'
 import { pagesOf } from '../support/manual.ts'
 
 const ROOT = new URL('../..', import.meta.url)
@@ -47,8 +48,9 @@ t.test('the page about the chat has each command as /help shows it', async (t) =
   )
 })
 
-t.test('the changelog and the commands that install Lyre name its version', async (t) => {
+t.test('the code, the changelog and the commands that install Lyre name its version', async (t) => {
   const { version } = JSON.parse(read('package.json'))
+  t.equal(LYRE_VERSION, version)
   t.match(read('CHANGELOG.md'), `\n## ${version} `)
   for (const path of ['README.md', 'docs/guide/getting-started.md'])
     t.same([...new Set(read(path).match(/lyre-[\d.]+tgz/g))], [`lyre-${version}.tgz`], path)

@@ -5,7 +5,7 @@ import { isBuiltin } from 'node:module'
 import { relative, resolve } from 'node:path'
 import { transform } from 'esbuild'
 
-/** Removes the types. Of package.json, the code only needs the version. */
+/** Removes the types. Of package.json, the command only needs the version. */
 export function typeScript({ version }) {
   return {
     name: 'typescript',

@@ -1,12 +1,12 @@
 // Turns the problems of a node into events, metrics and status messages, and saves those about lost data in the state folder.
 
-import manifest from '../../../package.json' with { type: 'json' }
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { NodeStatus } from '../../../protocol/status/status.ts'
 import type { Stamp } from '../../base/node-clock.ts'
 import { msSince, type NodeClock, stampOf } from '../../base/node-clock.ts'
+import { LYRE_VERSION } from '../../base/version.ts'
 import type { NodePart } from '../lifecycle/node-part.ts'
 import type { Loss, ProblemEvent, Problems } from '../reporting/problems.ts'
 import type { MetricSource } from './library-metrics.ts'
@@ -69,7 +69,7 @@ export class Status implements NodePart {
       version: problems.version,
       peerCount: harmony.settledPeers(SETTLED_MS, now).filter((uuid) => uuid !== asker).length,
       wallMs: this.#clock.wall(),
-      lyreVersion: manifest.version,
+      lyreVersion: LYRE_VERSION,
       problems: problems.list(),
       omittedCount: 0,
     }
