@@ -34,7 +34,7 @@ t.test(
     const readme = readFileSync(join(ROOT, 'README.md'), 'utf8')
     const folder = newProject(t)
     const write = (name, text) => writeFileSync(join(folder, name), text)
-    const play = () => sim(join(folder, 'garden.mjs'), '--seeds', '2', '--repro', folder)
+    const play = () => sim(join(folder, 'garden.mjs'), '--seeds', '3..4', '--repro', folder)
     const counting = blockOf(guide, 'import { existsSync')
     const pump = blockOf(readme, '// pump.mjs').replace(/^const water = .*/m, counting)
     write('garden.mjs', blockOf(guide, '// garden.mjs'))
