@@ -31,6 +31,8 @@ export interface FetchSettings extends NodeSettings, WaitSettings {
   readonly then?: string
   /** The command that says whether the version still works. */
   readonly check?: string
+  /** The command that says, also between updates, whether the application runs. */
+  readonly monitor?: string
   /** How long the `check` command has to keep succeeding, in milliseconds. */
   readonly probation?: number
   /** How long each command may take, in milliseconds. */

@@ -3,6 +3,7 @@
 import { InvalidArgumentError } from 'commander'
 import { type Peer, UsageError } from '../../../src/index.ts'
 import { findOffers, type Offer, offers } from '../../../src/libraries/files/index.ts'
+import { childVariablesOf } from '../../shared/child-environment.ts'
 import { pluralize } from '../../shared/event-formatter.ts'
 import {
   parsePath,
@@ -26,6 +27,7 @@ import { formatSize } from '../../terminal/transfer-progress.ts'
 import { parseSize } from '../log/settings.ts'
 import { AtomicUpdates } from './atomic-updates.ts'
 import { Fetches, type FetchSettings } from './fetch-progress.ts'
+import { monitor } from './monitor-command.ts'
 
 const WAIT_MS = 10_000
 const POLL_MS = 50
@@ -56,6 +58,11 @@ export function declare(subcommand: Subcommand): void {
       '--probation <duration>',
       'how long that lasts, unless the deploy says it (default 30s)',
       parseTimeoutMs,
+    )
+    .option(
+      '--monitor <command>',
+      'with --watch: report a problem while this fails; runs every 20s',
+      parseCommand,
     )
     .option('--trial <duration>', 'how long each command may take (default 60s)', parseTrial)
     .option('--packages', 'ask lyre deploy to also send the packages of the application')
@@ -92,16 +99,24 @@ function parseTrial(text: string): number {
   throw new InvalidArgumentError('It has to be at least 1ms.')
 }
 
-function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[]): Promise<number> {
-  const { group: [group] = [], to, list, name = defaultName() } = settings
-  if (group === undefined) throw new UsageError('name the group that has the files: --group GROUP')
-  if (to === undefined && !list) throw new UsageError('name the folder for the files: --to FOLDER')
+/** @throws UsageError if a flag lacks the one that it belongs to. */
+function checkCommandFlags(settings: FetchSettings): void {
   if (settings.trial !== undefined && (settings.then ?? settings.check) === undefined) {
     throw new UsageError('--trial is the time limit of a command: add --then COMMAND')
   }
   if (settings.probation !== undefined && settings.check === undefined) {
     throw new UsageError('--probation is how long a check has to succeed: add --check COMMAND')
   }
+  if (settings.monitor !== undefined && !settings.watch) {
+    throw new UsageError('--monitor runs as long as this command does: add --watch')
+  }
+}
+
+function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[]): Promise<number> {
+  const { group: [group] = [], to, list, name = defaultName() } = settings
+  if (group === undefined) throw new UsageError('name the group that has the files: --group GROUP')
+  if (to === undefined && !list) throw new UsageError('name the folder for the files: --to FOLDER')
+  checkCommandFlags(settings)
   const isAtomic = !list && (settings.atomic || (settings.then ?? settings.check) !== undefined)
   if (settings.packages && !isAtomic) {
     throw new UsageError('--packages is for updates: add --atomic, or --then COMMAND')
@@ -133,6 +148,8 @@ function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[])
     })
     try {
       await lyre.start({ signal })
+      if (settings.monitor !== undefined)
+        monitor(lyre, settings.monitor, childVariablesOf(variables, settings.state))
       if (settings.watch) {
         print(`waiting for files for ${sanitize(group)}. Ctrl-C ends this`)
         await new Promise((resolve) => signal.addEventListener('abort', resolve))

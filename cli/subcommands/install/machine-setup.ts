@@ -1,10 +1,13 @@
 // Takes one machine through an installation, and prints each step.
 
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { listVersion, type Proof, signVersion } from '../../../src/libraries/files/index.ts'
 import { readSwitch, TEXT_OPTIONS } from '../../../src/node/flag-options.ts'
 import { pluralize } from '../../shared/event-formatter.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
+import { isNameless } from '../../shared/visitor-headers.ts'
 import { formatSize } from '../../terminal/transfer-progress.ts'
 import { finishReplacement } from '../devices/replacement.ts'
 import { type Membership, networkFlags, planAdmission } from './admission.ts'
@@ -39,6 +42,7 @@ export interface Result {
 
 const WAIT_MS = 60_000
 const REPLACEMENT_MS = 5_000
+const LOOPBACK_OPTION = /\binterface: *['"]127\.0\.0\.1['"]/
 const ALLOW_VOLATILE = TEXT_OPTIONS.allowVolatile.variable
 
 /** Installs one machine. @throws Error whose first line is the cause, followed by details. */
@@ -58,6 +62,10 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   names.add(name)
   const entries = await listVersion(folder, { exclude, signal })
   checkPrograms(folder, entries, settings)
+  for (const file of filesOnLoopback(folder, settings))
+    warn(
+      `${file} has interface: '127.0.0.1', so no other machine will see it: remove that option, or add --env LYRE_INTERFACE=wlan0`,
+    )
   const sizes = entries.flatMap((entry) => (entry.kind === 'file' ? entry.bytes : []))
   const size = `${pluralize(sizes.length, 'file')}, ${formatSize(sizes.reduce((sum, bytes) => sum + bytes, 0))}`
   const step = async (
@@ -90,7 +98,7 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
     return { state: 'written', group }
   }
   print('installed; waiting until the services have started')
-  await verify(setup, name, settings)
+  await verify(setup, name, settings, findings.units.length === 0)
   print(`ok, as ${name}`)
   return { state: 'ok', name, group }
 }
@@ -144,6 +152,13 @@ function changesOf({
   return { name: as, group, main, exclude, programs: program?.flat(), variables }
 }
 
+/** The examples have this option, and people install them as they are. The variable would replace it. */
+function filesOnLoopback(folder: string, settings: Settings): string[] {
+  if (settings.variables.some(([name]) => name === 'LYRE_INTERFACE')) return []
+  const files = new Set(settings.programs.flatMap((one) => commandOf(one, settings).slice(0, 1)))
+  return [...files].filter((file) => LOOPBACK_OPTION.test(readFileSync(join(folder, file), 'utf8')))
+}
+
 function describe(app: string, settings: Settings, { node, units }: Findings): string[] {
   const { programs, variables, group } = settings
   const kept = [...programs.map((one) => unitOf(app, one)), updatesUnitOf(app)]
@@ -177,9 +192,10 @@ async function sign(
 }
 
 async function verify(
-  { target, flags, io, warn }: Setup,
+  { target, flags, io, names, warn }: Setup,
   name: string,
   settings: Settings,
+  isNew: boolean,
 ): Promise<void> {
   const addresses = await target.settle()
   const variables = new Map(settings.variables)
@@ -201,6 +217,14 @@ async function verify(
     if (faults.length > 0)
       throw new Error(['it is installed, but not ok', ...faults, journal].join('\n'))
     for (const warning of warnings) warn(warning)
+    const { group } = settings
+    const hasFleet = visitor.lyre
+      .peersInGroup(group)
+      .some((peer) => !names.has(peer.name) && !isNameless(peer))
+    if (isNew && hasFleet)
+      warn(
+        `it has joined the machines of ${group}, so it takes their last deploy if they had one: run lyre deploy to give all this version`,
+      )
     return 0
   })
   io.signal.throwIfAborted()

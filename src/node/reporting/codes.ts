@@ -179,6 +179,8 @@ interface Codes {
 
   /** The last update has failed. @see docs/guide/updates.md */
   'update-failed': Code<'status', 'problem'>
+  /** A program that `lyre install` has set up does not keep running, or the command of `lyre fetch --monitor` has failed for a minute. */
+  'monitor-failed': Code<'status', 'problem'>
   /** An update waits for disk space or for its publisher, or a new machine finds only a stopped rollout. */
   'update-waiting': Code<'status', 'problem'>
   /** Neither of two versions replaces the other, so no machine switches. @see docs/reference/updates.md#two-publishers */

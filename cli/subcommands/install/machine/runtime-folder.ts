@@ -15,6 +15,7 @@ import {
   dataScript,
   type Installation,
   joinScript,
+  monitorScript,
   trialScript,
   unitsOf,
   variablesFile,
@@ -80,6 +81,7 @@ export async function writeGeneration(
   await put('settings.json', `${JSON.stringify(settings, undefined, 2)}\n`, 0o600)
   await put('variables', variablesFile(variables), 0o600)
   await put('trial.sh', trialScript(installation))
+  await put('monitor.sh', monitorScript(installation))
   await put('data.sh', dataScript(app))
   await put('lyre.sh', commandScript(app, shared), 0o755)
   // Always write this script, because the unit of an invited machine refers to it until a later installation replaces that unit.

@@ -62,6 +62,7 @@ function updatesUnit({ app, settings: { name, group }, isInvited }: Installation
     `${unitWord(`--group=${group}`)} ${name === undefined ? '--name=%H' : unitWord(`--name=${name}`)}`,
     `--to ${APPS} --overwrite --packages --watch --trial 5m`,
     `--then "sh ${current}/trial.sh" --check "sh ${current}/trial.sh"`,
+    `--monitor "sh ${current}/monitor.sh"`,
   ]
   return unit(app, updatesUnitOf(app), `Lyre updates of ${app}`, [
     `ExecStart=${isInvited ? `/bin/sh ${current}/join.sh ` : ''}${current}/node ${current}/${MAIN} fetch ${app} ${flags.join(' \\\n  ')}`,
@@ -136,6 +137,25 @@ while [ $quiet -lt 3 ] && [ $now -lt $end ]; do
   check
   [ $((busy - last)) -lt $((now > since ? 500 * (now - since) : 500)) ] || quiet=0
 done
+`
+}
+
+/** The command of `--monitor`. It fails if a program has crashed, or has restarted since the last run. One that was stopped is no fault. */
+export function monitorScript({ app, settings }: Installation): string {
+  return `code=0
+for unit in ${settings.programs.map((one) => shellWord(unitOf(app, one))).join(' ')}; do
+  seen=$RUNTIME_DIRECTORY/$unit.monitor before=
+  state=$(echo $(systemctl show --property=SubState,InvocationID "$unit"))
+  [ -f "$seen" ] && read -r before < "$seen"
+  echo "$state" > "$seen"
+  case $state in
+    *SubState=dead|*'SubState=dead '*) continue ;;
+    *SubState=running*) [ "$state" = "\${before:-$state}" ] && continue ;;
+  esac
+  echo "$unit does not keep running: see journalctl --unit $unit"
+  code=1
+done
+exit $code
 `
 }
 

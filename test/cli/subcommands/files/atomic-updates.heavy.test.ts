@@ -154,6 +154,7 @@ t.test('deploy and fetch refuse flags that do not fit', async (t) => {
     [['deploy', 'a', 'b'], /b is a second/],
     [['deploy', '--back', '--data', 'x'], /leave out --data/],
     [['fetch', '--to', 'x', '--probation', '1s'], /add --check COMMAND/],
+    [['fetch', '--to', 'x', '--monitor', 'true'], /add --watch/],
   ]) {
     t.match(await lyre([...args, '--group', 'G', ...(await network())]), { code: 2, errors })
   }

@@ -34,6 +34,7 @@ t.test('a machine is refused with the cause', async (t) => {
   writeFileSync(`${folder}/main.js`, '')
   const former = await createNetworkKey()
   const key = await replaceNetworkKey(former, { acceptFormerMs: 60_000 })
+  const warnings: string[] = []
   const plan = (changes: Partial<Findings>, names: readonly string[] = []) => {
     const findings: Findings = {
       hostName: 'pi',
@@ -53,6 +54,7 @@ t.test('a machine is refused with the cause', async (t) => {
       io: { signal: new AbortController().signal },
       names: new Set(names),
       print: () => {},
+      warn: (line: string) => warnings.push(line),
     }
     return install(setup as unknown as Setup, { key, devices: undefined })
   }
@@ -72,6 +74,11 @@ t.test('a machine is refused with the cause', async (t) => {
   await t.rejects(plan({ isBooted: false }), /systemd does not run/)
   await t.rejects(plan({}, ['pi']), /also called pi/)
   await t.rejects(plan({ settings: { main: ['gone.js'] } }), /has no gone.js.*--main/)
+  writeFileSync(`${folder}/main.js`, "startLyre({ interface: '127.0.0.1' })")
+  await plan({ settings: { variables: [['LYRE_INTERFACE', 'wlan0']] } })
+  t.same(warnings, [])
+  await plan({})
+  t.match(warnings, [/main.js has interface.*no other machine/], 'loopback only gets a warning')
 })
 
 t.test('an interrupted admission goes on, and another machine does not get its name', async (t) => {

@@ -40,7 +40,7 @@ t.test(
     write('garden.mjs', blockOf(guide, '// garden.mjs'))
     write('sensor.mjs', blockOf(readme, '// sensor.mjs'))
     write('pump.mjs', pump)
-    t.match(await play(), { code: 1, text: /pump threw SyntaxError.*\n +at .*pump\.mjs:8:/ })
+    t.match(await play(), { code: 1, text: /pump threw SyntaxError.*\n +at .*pump\.mjs:9:/ })
     const [, fix] = /With `(saveFile.*?)` in place/.exec(guide)
     write('pump.mjs', `import { saveFile } from 'lyre'\n${pump.replace(/writeFileSync\(.*/, fix)}`)
     t.match(await play(), { code: 0 })
