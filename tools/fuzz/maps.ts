@@ -79,7 +79,12 @@ class MapsTrial implements Trial {
   constructor(random: Random, tally: Tally) {
     const allows = (entry: Entry) => headOf(entry).writer !== this.#banned
     const isGenuine = (entry: Entry) => headOf(entry).writer !== 'forger'
-    const options = { uuid: 'b'.repeat(32), isHolder: !random.once(4), findMs: 3_000 }
+    const options = {
+      uuid: 'b'.repeat(32),
+      isHolder: !random.once(4),
+      findMs: 3_000,
+      objectTo: () => undefined,
+    }
     this.#tally = tally
     this.#table = new Table(sha256, { isGenuine, allows, admits: allows })
     this.#pendingWrites = new PendingWrites(this.#table, runOf(99), sign)
