@@ -5,6 +5,17 @@ import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
 import type { SparedFault } from '../runs/faults/scheduled-fault.ts'
 
+declare global {
+  /** If DOM or @types/node is present, this is merged with their complete declaration. */
+  interface Request {
+    readonly url: string
+  }
+  /** If DOM or @types/node is present, this is merged with their complete declaration. */
+  interface Response {
+    readonly status: number
+  }
+}
+
 /** Answers the requests of fetch() in place of a server. It belongs to the scenario, so no crash touches it. */
 export type FetchHandler = (request: Request) => Response | Promise<Response>
 
