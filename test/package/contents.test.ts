@@ -161,6 +161,10 @@ t.test('package linters find no problem', async (t) => {
   }
 })
 
+t.test('the main entry is small, because a long scan for its exports costs memory', async (t) => {
+  t.ok(read('dist/src/index.js').length < 8000)
+})
+
 t.test('the code of a node is Latin-1, because V8 would keep it in twice the memory', async (t) => {
   const chunks = packed.filter((path) => /^dist\/src\/[^/]*\.js$/.test(path))
   t.ok(chunks.includes('dist/src/src-node.js'))

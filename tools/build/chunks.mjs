@@ -49,7 +49,7 @@ export function nodeChunks() {
     outputOptions: (options) => ({
       ...options,
       // They lie beside the entry, because Node.js resolves a path once for each folder that requires it.
-      manualChunks: (id) => (parts.has(id) ? `src/${layerOf(id)}-${parts.get(id)}` : undefined),
+      manualChunks: (id) => (parts.has(id) ? chunkOf(id, parts.get(id)) : undefined),
       onlyExplicitManualChunks: true,
     }),
     // A part imports from the node that loads it. That is no cycle at run time, because the node has been loaded by then.
@@ -94,9 +94,10 @@ function forBundlers({ code, exports }) {
   return lines.join('')
 }
 
-/** `lyre/protocol` must not load the layers above it. */
-function layerOf(id) {
-  return id.startsWith(resolve('protocol') + sep) ? 'protocol' : 'src'
+/** `lyre/protocol` must not load the layers above it, so each part that it may import has a chunk for each layer. */
+function chunkOf(id, part) {
+  const isOfProtocol = part !== 'extras' && id.startsWith(resolve('protocol') + sep)
+  return `src/${isOfProtocol ? 'protocol' : 'src'}-${part}`
 }
 
 /** Gives each module of the main entry to the first part that imports it. So a part needs only earlier ones. */
@@ -110,7 +111,7 @@ function partsOf(context) {
   const roots = Object.values(ON_DEMAND).flat()
   for (const [part, paths] of Object.entries(WITHOUT_NODE))
     take(part, importsOf(context, paths, []))
-  // What only the entry imports stays in its file, which bundlers can leave out. The rest would need further files at each start.
+  // What only the entry imports gets one file, which bundlers can leave out. The rest would need further files at each start.
   const otherEntries = [...context.getModuleIds()].filter((id) => {
     const { isEntry, dynamicImporters } = context.getModuleInfo(id)
     return id.endsWith('.ts') && id !== resolve(ENTRY) && (isEntry || dynamicImporters.length > 0)
@@ -123,6 +124,8 @@ function partsOf(context) {
   for (const [part, paths] of Object.entries(ON_DEMAND)) {
     take(part, importsOf(context, paths, roots))
   }
+  // The entry itself stays small: an import makes Node.js scan it for exports, and a long scan starts V8's optimizer, which costs 7 MiB.
+  take('extras', [...left])
   return parts
 }
 
