@@ -51,6 +51,8 @@ export async function withSimulatedPaths(
     entryPoints: [real],
     outdir: dirname(real),
     write: false,
+    // For browsers, which are its default, esbuild replaces process.env.NODE_ENV with a constant.
+    platform: 'node',
     sourcemap: 'inline',
     logLevel: 'silent',
     absWorkingDir: project.folder,

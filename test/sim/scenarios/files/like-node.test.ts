@@ -37,6 +37,13 @@ t.test('an ES module is strict, and has only what Node.js gives it', async (t) =
   ])
 })
 
+t.test('a file that reads its own path gets NODE_ENV from its environment', async (t) => {
+  const files = { 'main.mjs': `console.log(import.meta.url, process.env.NODE_ENV); ${IDLE}` }
+  t.same(await printedBy(t, files), ['file:///main.mjs undefined'])
+  const env = { NODE_ENV: 'production' }
+  t.same(await printedBy(t, files, { env }), ['file:///main.mjs production'])
+})
+
 t.test('TypeScript keeps its tsconfig.json, and what compilers allow', async (t) => {
   const files = {
     'main.ts': `import './part'; class A { n = 5 }; class B extends A { n!: number }
