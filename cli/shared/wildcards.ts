@@ -16,6 +16,11 @@ export function expandWildcards(pattern: string): string[] {
   return paths
 }
 
+/** Whether a file or a folder matches the pattern. @throws UsageError if a folder cannot be read. */
+export function hasMatch(pattern: string): boolean {
+  return expand(pattern).some((path) => existsSync(path))
+}
+
 function expand(pattern: string): string[] {
   const [folder, last] = [dirname(pattern), basename(pattern)]
   if (!WILDCARD.test(pattern) || folder === pattern || existsSync(pattern)) return [pattern]

@@ -8,7 +8,7 @@ import { sanitize } from '../../terminal/control-characters.ts'
 import { formatSize } from '../../terminal/transfer-progress.ts'
 import { describeOmissions } from '../files/formatting.ts'
 import { offerLine } from './room-offers.ts'
-import { pathOf, unquote } from './typed-paths.ts'
+import { pathOf, splitPaths, unquote } from './typed-paths.ts'
 
 /** Limit for open offers, because each one uses a live value, and a node has a limited number of those. */
 const OFFERS_MAX = 64
@@ -72,18 +72,22 @@ export class SentFiles {
   }
 
   toRoom(group: string, typed: string): void {
-    this.#add(group, typed, (name, bytes) =>
-      this.#options.sendLine(group, `/me ${offerLine(name, bytes)}`),
-    )
+    for (const path of splitPaths(typed)) {
+      this.#add(group, path, (name, bytes) =>
+        this.#options.sendLine(group, `/me ${offerLine(name, bytes)}`),
+      )
+    }
   }
 
   toPerson(peer: Peer, typed: string): void {
     const { notice, nameOf } = this.#options
-    this.#add(peer, typed, (name, bytes) =>
-      notice(
-        `you offer ${name}, ${formatSize(bytes)}, to ${nameOf(peer)} alone; stay until it is saved`,
-      ),
-    )
+    for (const path of splitPaths(typed)) {
+      this.#add(peer, path, (name, bytes) =>
+        notice(
+          `you offer ${name}, ${formatSize(bytes)}, to ${nameOf(peer)} alone; stay until it is saved`,
+        ),
+      )
+    }
   }
 
   /** Withdraws the offers to a room that the user has left. */

@@ -4,10 +4,16 @@ import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { resolve } from 'node:path'
 import { UsageError } from '../../../src/index.ts'
+import { hasMatch } from '../../shared/wildcards.ts'
+
+/** How a terminal writes an apostrophe between single quotes. */
+const APOSTROPHE = "'\\''"
+/** One of several paths: in single quotes, in double quotes, or with a backslash before each space. */
+const WORD = /'(?:'\\''|[^'])*'|"[^"]*"|(?:\\ |\S)+/g
 
 /** Removes the quotes or backslashes that a terminal adds when a file is dragged into it. */
 export function unquote(typed: string): string {
-  const quoted = /^(['"])(.*)\1$/.exec(typed.trim())?.[2]
+  const quoted = /^(['"])(.*)\1$/.exec(typed.trim())?.[2]?.replaceAll(APOSTROPHE, "'")
   return quoted ?? (process.platform === 'win32' ? typed : typed.replace(/\\(.)/g, '$1'))
 }
 
@@ -27,6 +33,13 @@ function expand(typed: string): string {
 /** Whether a file or a folder has that name. */
 export function isPath(typed: string): boolean {
   return existsSync(expand(typed) || '.')
+}
+
+/** Splits a text into several paths, but only if each of them exists, because a single name can have spaces too. */
+export function splitPaths(typed: string): string[] {
+  const words = typed.match(WORD) ?? []
+  const exists = (path: string): boolean => hasMatch(expand(path))
+  return words.length > 1 && !exists(typed) && words.every(exists) ? words : [typed]
 }
 
 /** Whether the first word looks like a file name such as `plan.pdf`, and the whole text is not an existing folder. */

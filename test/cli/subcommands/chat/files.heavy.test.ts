@@ -57,6 +57,19 @@ t.test('a file that one person sends is saved after a question', async (t) => {
   await bob.shows('nobody offers new files in CHAT')
 })
 
+t.test('several typed or dragged files are each offered, if all of them exist', async (t) => {
+  const folder = t.testdir({ a: '1', b: '2', 'c d': '3', "ada's": '4', 'e.txt': '5' })
+  const [ada] = await createChats(t)
+  const at = (name: string) => join(folder, name)
+  ada.sent.toRoom('CHAT', `"${at('a')}" "${at('typo')}"`)
+  await ada.shows('no such file')
+  const dragged = `'${at('c d')}' '${at("ada'\\''s")}' `
+  ada.sent.toRoom('CHAT', IS_WINDOWS ? `"${at('c d')}" "${at("ada's")}"` : dragged)
+  ada.sent.toRoom('CHAT', `${at('b').replaceAll(' ', '\\ ')} "${at('*.txt')}"`)
+  for (const name of ['c d', "ada's", 'b', 'e.txt']) await ada.shows(`/me offers ${name}, 1 byte`)
+  t.equal(ada.lines.length, 5)
+})
+
 t.test(
   'a latecomer learns which files are on offer, and others hear it once',
   NEEDS_SLASHES,
