@@ -1,22 +1,13 @@
-// Finds the application's main file, and uploads the application with its packages to a machine.
+// Uploads the application with its packages to a machine.
 
-import { createReadStream, existsSync } from 'node:fs'
-import { join } from 'node:path'
+import { createReadStream } from 'node:fs'
 import type { VersionEntry } from '../../../src/libraries/files/index.ts'
 import type { Piece } from './machine/received-files.ts'
 import { commandOf, type Settings } from './settings.ts'
 import type { Target } from './ssh.ts'
 
-const MAIN_FILES = ['main', 'index'].flatMap((name) =>
-  ['mjs', 'js', 'cjs'].map((end) => `${name}.${end}`),
-)
 /** The payload size of one call, which the target machine has to hold in memory. */
 const CALL_BYTES = 2 ** 20
-
-/** Finds the default main file. The result is empty if there is none. */
-export function findMain(folder: string): string[] {
-  return MAIN_FILES.filter((name) => existsSync(join(folder, name))).slice(0, 1)
-}
 
 /** @throws Error if a program's main file is not among the `entries` to upload. */
 export function checkPrograms(

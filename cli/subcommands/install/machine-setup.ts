@@ -1,9 +1,8 @@
 // Takes one machine through an installation, and prints each step.
 
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { listVersion, type Proof, signVersion } from '../../../src/libraries/files/index.ts'
 import { readSwitch, TEXT_OPTIONS } from '../../../src/node/flag-options.ts'
+import { filesOnLoopback, findMain } from '../../shared/app-programs.ts'
 import { pluralize } from '../../shared/event-formatter.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
@@ -11,13 +10,13 @@ import { isNameless } from '../../shared/visitor-headers.ts'
 import { formatSize } from '../../terminal/transfer-progress.ts'
 import { finishReplacement } from '../devices/replacement.ts'
 import { type Membership, networkFlags, planAdmission } from './admission.ts'
-import { checkPrograms, findMain, send } from './app-upload.ts'
+import { checkPrograms, send } from './app-upload.ts'
 import type { InstallFlags } from './flags.ts'
 import { awaitHealth, describeSplit } from './health-check.ts'
 import type { Findings } from './machine/installer.ts'
 import { APPS, INSTALLATIONS, KEYS, NETWORK_KEY } from './machine/machine.ts'
 import { unitOf, updatesUnitOf } from './machine/systemd-units.ts'
-import { type Changes, commandOf, merge, type Settings } from './settings.ts'
+import { type Changes, commandOf, merge, type Settings, type Variable } from './settings.ts'
 import type { Target } from './ssh.ts'
 
 /** The context for installing one machine. */
@@ -42,8 +41,11 @@ export interface Result {
 
 const WAIT_MS = 60_000
 const REPLACEMENT_MS = 5_000
-const LOOPBACK_OPTION = /\binterface: *['"]127\.0\.0\.1['"]/
 const ALLOW_VOLATILE = TEXT_OPTIONS.allowVolatile.variable
+/** The flags that the services get too. Nodes find each other only if they use the same port and ways of discovery. */
+const PASSED_ON = ['port', 'mdns', 'scan', 'ipv6', 'allowVolatile'] as const
+/** The services do not get these flags, because the right value can differ between machines. */
+const ADDRESSES = ['mailboxPort', 'connect', 'gossipConnect'] as const
 
 /** Installs one machine. @throws Error whose first line is the cause, followed by details. */
 export async function install(setup: Setup, membership: Membership): Promise<Result> {
@@ -62,10 +64,7 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   names.add(name)
   const entries = await listVersion(folder, { exclude, signal })
   checkPrograms(folder, entries, settings)
-  for (const file of filesOnLoopback(folder, settings))
-    warn(
-      `${file} has interface: '127.0.0.1', so no other machine will see it: remove that option, or add --env LYRE_INTERFACE=wlan0`,
-    )
+  for (const warning of networkWarnings(setup, settings)) warn(warning)
   const sizes = entries.flatMap((entry) => (entry.kind === 'file' ? entry.bytes : []))
   const size = `${pluralize(sizes.length, 'file')}, ${formatSize(sizes.reduce((sum, bytes) => sum + bytes, 0))}`
   const step = async (
@@ -134,29 +133,34 @@ async function inspect({ target, flags }: Setup): Promise<Findings> {
   throw new Error([whyVolatile, ...advice].join('\n'))
 }
 
-function changesOf({
-  as,
-  group,
-  main,
-  program,
-  env = [],
-  exclude,
-  port,
-  allowVolatile,
-}: InstallFlags): Changes {
-  // Pass --port on to the services, because nodes with different ports do not find each other.
-  const ports = port === undefined ? [] : [['LYRE_PORT', String(port)] as const]
-
-  const allowed = allowVolatile ? [[ALLOW_VOLATILE, '1'] as const] : []
-  const variables = [...ports, ...allowed, ...env]
+function changesOf(flags: InstallFlags): Changes {
+  const { as, group, main, program, env = [], exclude } = flags
+  const passedOn = PASSED_ON.flatMap((key): Variable[] =>
+    flags[key] ? [[TEXT_OPTIONS[key].variable, String(Number(flags[key]))]] : [],
+  )
+  const variables = [...passedOn, ...env]
   return { name: as, group, main, exclude, programs: program?.flat(), variables }
 }
 
-/** The examples have this option, and people install them as they are. The variable would replace it. */
-function filesOnLoopback(folder: string, settings: Settings): string[] {
-  if (settings.variables.some(([name]) => name === 'LYRE_INTERFACE')) return []
-  const files = new Set(settings.programs.flatMap((one) => commandOf(one, settings).slice(0, 1)))
-  return [...files].filter((file) => LOOPBACK_OPTION.test(readFileSync(join(folder, file), 'utf8')))
+/** Names what may keep the programs from their peers, although this computer reaches the machine. */
+function networkWarnings({ folder, flags }: Setup, settings: Settings): string[] {
+  const variables = new Map(settings.variables)
+  const files = settings.programs.flatMap((one) => commandOf(one, settings).slice(0, 1))
+  // The variable replaces the option of a program.
+  const hidden = variables.has('LYRE_INTERFACE') ? [] : filesOnLoopback(folder, files)
+  const withheld = ADDRESSES.filter((key) => flags[key] !== undefined)
+    .map((key) => TEXT_OPTIONS[key])
+    .filter(({ variable }) => !variables.has(variable))
+  return [
+    ...hidden.map(
+      (file) =>
+        `${file} has interface: '127.0.0.1', so no other machine will see it: remove that option, or add --env LYRE_INTERFACE=wlan0`,
+    ),
+    ...withheld.map(
+      ({ flag, variable }) =>
+        `${flag.split(' ')[0]} applies only to this command: if the services need it too, add --env ${variable}=...`,
+    ),
+  ]
 }
 
 function describe(app: string, settings: Settings, { node, units }: Findings): string[] {

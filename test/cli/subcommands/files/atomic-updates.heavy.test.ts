@@ -148,6 +148,22 @@ t.test(
   },
 )
 
+t.test('deploy warns of a program that other machines would not see', async (t) => {
+  const local = "startLyre({ interface: '127.0.0.1' })"
+  const folder = t.testdir({
+    one: { 'main.mjs': local, 'demo.js': local },
+    several: { 'sensor.js': local, 'pump.js': 'startLyre()', 'notes.md': local },
+  })
+  const flags = ['--group', 'G', '--wait', '1ms', ...(await network())]
+  const warnedOf = async (app: string) => {
+    const { errors } = await lyre(['deploy', join(folder, app), ...flags])
+    return errors.match(/\S+(?= has interface: '127.0.0.1')/g)
+  }
+  t.same(await warnedOf('one'), ['main.mjs'])
+  t.same(await warnedOf('several'), ['sensor.js'])
+  t.equal(await warnedOf('absent'), null)
+})
+
 t.test('deploy and fetch refuse flags that do not fit', async (t) => {
   for (const [args, errors] of [
     [['deploy'], /name the folder to deploy, or add --back/],

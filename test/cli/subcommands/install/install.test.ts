@@ -35,7 +35,8 @@ t.test('a machine is refused with the cause', async (t) => {
   const former = await createNetworkKey()
   const key = await replaceNetworkKey(former, { acceptFormerMs: 60_000 })
   const warnings: string[] = []
-  const plan = (changes: Partial<Findings>, names: readonly string[] = []) => {
+  const lines: string[] = []
+  const plan = (changes: Partial<Findings>, names: readonly string[] = [], flags = {}) => {
     const findings: Findings = {
       hostName: 'pi',
       node: { path: '/usr/bin/node', needsCopy: false },
@@ -50,10 +51,10 @@ t.test('a machine is refused with the cause', async (t) => {
       target: { look: async () => findings },
       app: 'app',
       folder,
-      flags: { dryRun: true },
+      flags: { dryRun: true, ...flags },
       io: { signal: new AbortController().signal },
       names: new Set(names),
-      print: () => {},
+      print: (line: string) => lines.push(line),
       warn: (line: string) => warnings.push(line),
     }
     return install(setup as unknown as Setup, { key, devices: undefined })
@@ -74,6 +75,18 @@ t.test('a machine is refused with the cause', async (t) => {
   await t.rejects(plan({ isBooted: false }), /systemd does not run/)
   await t.rejects(plan({}, ['pi']), /also called pi/)
   await t.rejects(plan({ settings: { main: ['gone.js'] } }), /has no gone.js.*--main/)
+  await plan({}, [], { port: 5671, scan: true, mdns: true, ipv6: true })
+  t.ok(
+    lines.includes('would set LYRE_PORT, LYRE_MDNS, LYRE_SCAN, LYRE_IPV6'),
+    'it discovers nodes as this computer does',
+  )
+  const addresses = { mailboxPort: { from: 1, to: 9 }, connect: ['a:1'], gossipConnect: ['b:1'] }
+  await plan({ settings: { variables: [['LYRE_CONNECT', 'a:1']] } }, [], addresses)
+  t.match(
+    warnings.splice(0).join('\n'),
+    /^--mailbox-port applies only .* --env LYRE_MAILBOX_PORT=.*\n--gossip-connect applies only .*$/,
+    'a flag that it does not get has a warning',
+  )
   writeFileSync(`${folder}/main.js`, "startLyre({ interface: '127.0.0.1' })")
   await plan({ settings: { variables: [['LYRE_INTERFACE', 'wlan0']] } })
   t.same(warnings, [])

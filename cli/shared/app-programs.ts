@@ -1,0 +1,38 @@
+// Finds the programs in the folder of an application, and those among them that other machines would not see.
+
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+const MAIN_FILES = ['main', 'index'].flatMap((name) =>
+  ['mjs', 'js', 'cjs'].map((end) => `${name}.${end}`),
+)
+const SCRIPT = /\.[cm]?js$/
+const LOOPBACK_OPTION = /\binterface: *['"]127\.0\.0\.1['"]/
+
+/** Finds the default main file. The result is empty if there is none. */
+export function findMain(folder: string): string[] {
+  return MAIN_FILES.filter((name) => existsSync(join(folder, name))).slice(0, 1)
+}
+
+/** Guesses the files that the machines run: the main file, or else each script in the folder itself. */
+export function guessPrograms(folder: string): string[] {
+  const main = findMain(folder)
+  if (main.length > 0) return main
+  return unlessUnreadable(() => readdirSync(folder))?.filter((name) => SCRIPT.test(name)) ?? []
+}
+
+/** The files that keep their node on its machine. The examples do that, and people install them as they are. */
+export function filesOnLoopback(folder: string, files: readonly string[]): string[] {
+  return [...new Set(files)].filter((file) =>
+    LOOPBACK_OPTION.test(unlessUnreadable(() => readFileSync(join(folder, file), 'utf8')) ?? ''),
+  )
+}
+
+/** The command reports a path that it cannot read when it sends the folder. */
+function unlessUnreadable<Result>(read: () => Result): Result | undefined {
+  try {
+    return read()
+  } catch {
+    return undefined
+  }
+}
