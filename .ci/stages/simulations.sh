@@ -3,5 +3,4 @@
 
 on_newest plain 300 npm run pretest:slow
 mapfile -t chosen < <(slow_tests simulations)
-# Six files share the cores, so on a busy machine or an old Node.js one can need more than the usual five minutes.
-tests may-skip 1700 "${tap[@]}" --timeout=1500 "${chosen[@]}"
+tests may-skip 1700 "${tap[@]}" "${chosen[@]}"
