@@ -3,4 +3,5 @@
 
 on_newest plain 300 npm run pretest:slow
 mapfile -t chosen < <(slow_tests simulations)
-tests may-skip 1700 "${tap[@]}" "${chosen[@]}"
+# More jobs than cores would gain nothing here, and bring each file closer to its time limit.
+tests may-skip 1700 "${tap[@]}" --jobs=2 "${chosen[@]}"
