@@ -84,6 +84,8 @@ t.test('a signal also stops a node that was started again', NEEDS_SIGNALS, async
 for (const [moment, rest] of Object.entries({
   'while it starts':
     "const starting = startLyre({ ...options, interface: 'absent0', awaitInterface: true }); setImmediate(signal); await starting",
+  'at the last moment of its start':
+    'const starting = startLyre(options); signal(); await starting; setTimeout(() => process.exit(3), 20_000)',
   'while it opens a map':
     "const opening = openMap(await startLyre(options), 'a', { memory: true, findMs: 60_000 }); signal(); await opening",
   'when a timer reads a map':

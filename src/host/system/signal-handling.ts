@@ -35,7 +35,9 @@ export async function startAsProgram(
     const line = `${node.name}: ${text}`.replaceAll(/\p{Cc}/gu, ' ')
     if (node.listenerCount('warning') === 1) console.error(line)
   })
+  let isListening = false
   const unlisten = () => {
+    isListening = false
     for (const signal of SIGNALS) own.off(signal, stop)
   }
   let stopped: Promise<void> | undefined
@@ -47,7 +49,9 @@ export async function startAsProgram(
     stopped = node.stop().finally(() => setTimeout(own.exit, EXIT_MS).unref())
   }
   const listenToSignals = () => {
-    unlisten()
+    // Do not replace the handlers, because Node.js drops a signal that is waiting for the removed ones.
+    if (isListening) return
+    isListening = true
     for (const signal of SIGNALS) own.on(signal, stop)
   }
   listen('start', listenToSignals)
