@@ -3,6 +3,7 @@
 
 import { utf8 } from '../base/bytes.ts'
 import { groupOfOffer, type OfferId, seriesOf } from './files.ts'
+import { shorten } from './shortened-text.ts'
 
 const KEY_START = 'lyre/fleet/'
 /** The subscription pattern for the statuses of all offers. */
@@ -87,12 +88,4 @@ function isId(value: unknown): value is OfferId {
 function isEntry(value: unknown): value is FailedEntry {
   const { name, reason } = Object(value)
   return typeof name === 'string' && typeof reason === 'string'
-}
-
-/** Shortens a text by cutting out the middle, so that a path keeps its file name. */
-function shorten(text: string, lengthMax: number): string {
-  if (text.length <= lengthMax) return text
-  const half = lengthMax / 2
-  const start = text.slice(0, half).replace(/[\ud800-\udbff]$/, '')
-  return `${start}…${text.slice(1 - half).replace(/^[\udc00-\udfff]/, '')}`
 }

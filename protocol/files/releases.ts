@@ -2,6 +2,7 @@
 // Spec: releases.md.
 
 import { isSafeName } from './file-names.ts'
+import { shorten } from './shortened-text.ts'
 
 /** The most data paths in a release, and their maximum total length. Limited because each holder repeats them in a live value. */
 export const DATA_MAX = { paths: 32, length: 2_048 }
@@ -39,9 +40,9 @@ export function isDeployId(value: unknown): value is string {
   return typeof value === 'string' && DEPLOY_ID.test(value)
 }
 
-/** Reads a reason string from a peer, and truncates it. */
+/** Reads a reason string from a peer, and shortens it. */
 export function readReason(value: unknown, lengthMax = REASON_LENGTH_MAX): string | undefined {
-  return typeof value === 'string' ? value.slice(0, lengthMax) : undefined
+  return typeof value === 'string' ? shorten(value, lengthMax) : undefined
 }
 
 /** @returns undefined if the value is not a stage. */

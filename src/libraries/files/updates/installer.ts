@@ -1,6 +1,7 @@
 // Takes one version through fetch, switch and trial, and owns the stored state. The updater chooses the version.
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
+import { shorten } from '../../../../protocol/files/shortened-text.ts'
 import {
   afterTrial,
   carriesAll,
@@ -32,7 +33,8 @@ const ATTEMPTS_MAX = 10
 const FULL_MS = 5_000
 /** The program of the previous version has this many seconds to exit after the probation. */
 const EXIT_SECONDS = 10
-const REASON_LENGTH_MAX = 300
+/** Holds the last lines of a failed command, and still fits into the text of a problem. */
+const REASON_LENGTH_MAX = 900
 const FLAGS = { trial: '--then', check: '--check' } as const
 
 /** What an installer needs from its updater. */
@@ -277,7 +279,7 @@ export class Installer {
     failure ??= await this.#findStale(version, before)
     if (failure === undefined) return
     throw new Error(
-      `${name} is here already, but does not work: ${failure.slice(0, REASON_LENGTH_MAX)}`,
+      `${name} is here already, but does not work: ${shorten(failure, REASON_LENGTH_MAX)}`,
     )
   }
 
@@ -393,7 +395,7 @@ export class Installer {
     const failure =
       (await tryVersion(trials, trial, version.release?.probationMs)) ??
       (before && (await this.#findStale(version, before)))
-    return failure?.slice(0, REASON_LENGTH_MAX)
+    return failure && shorten(failure, REASON_LENGTH_MAX)
   }
 
   /** Waits for programs of former versions to exit. @returns a failure message if one keeps running. */

@@ -440,3 +440,17 @@ t.test('a fetch whose laptop has left gives way to a deploy in another series', 
   )
   t.same(site.texts(), ['two', 'two'])
 })
+
+t.test('each report of a long failure keeps its end, where the error stands', async (t) => {
+  const site = await createSite(['a'])
+  await site.deploy('one')
+  await site.on('b', {
+    trial() {
+      throw new Error(`it printed: ${'21.5 C | '.repeat(200)}Error: boom`)
+    },
+  })
+  await site.simulation.run(30_000)
+  const reason = /it printed: 21.*….*Error: boom/
+  for (const name of ['a', 'b']) t.match(site.nodes[name].problems()[0].text, reason, name)
+  t.match((await site.deploy('two')).message, reason)
+})
