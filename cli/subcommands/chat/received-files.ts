@@ -190,7 +190,7 @@ export class ReceivedFiles {
     let cancel = lyre.clock.schedule(PROGRESS_MS, reportProgress)
     const ending = new AbortController()
     const checkSender = (): void => {
-      if (offer.peers.length > 0 || progress?.bytes === offer.bytes) return
+      if (hasCompleteCopy(offer) || progress?.bytes === offer.bytes) return
       ending.abort(new UsageError(`${name} is not saved, because its offer has ended`))
     }
     lyre.on('value', checkSender)
@@ -229,6 +229,13 @@ export class ReceivedFiles {
       this.#runningCount--
     }
   }
+}
+
+/** Whether a peer has all of an offer. Receivers that have only parts would wait for each other for ever. */
+function hasCompleteCopy({ peers, fleet }: Offer): boolean {
+  return peers.some(({ uuid }) =>
+    fleet.every(({ peer, progress }) => peer.uuid !== uuid || progress === 1),
+  )
 }
 
 function placeOf({ name }: Offer, folder: string): string {

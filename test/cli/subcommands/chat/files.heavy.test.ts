@@ -262,3 +262,40 @@ t.test('both people learn that a private file has not arrived', NEEDS_SLASHES, a
   t.equal(ada.lines.at(-1), 'bob has not saved /a, and it is no longer offered')
   t.equal(bob.lines.at(-1), 'a is not saved, because its offer has ended')
 })
+
+t.test(
+  'people with only a part of a file stop waiting when its sender leaves, and can get it again',
+  NEEDS_SLASHES,
+  async (t) => {
+    const film = new Uint8Array(4_000_000).map((_, index) => index % 251)
+    const { simulation, ada, bob, step } = await simulateChats(t, { '/film': film })
+    const eva = open(simulation.createLyre({ name: 'eva' }))
+    await step(() => eva.lyre.start())
+    const sendToBoth = async () => {
+      await step(() => ada.sent.toRoom('CHAT', '/film'))
+      await step(() => [bob, eva].map(({ received }) => received.get('CHAT', '/in')))
+      await step(() => [bob, eva].map(({ received }) => received.answer('y')))
+    }
+    await sendToBoth()
+    await simulation.run(25_000)
+    await step(() => ada.sent.end())
+    for (const { lines } of [bob, eva])
+      t.equal(lines.at(-1), 'film is not saved, because its offer has ended')
+    await sendToBoth()
+    await simulation.run(90_000)
+    for (const { lines } of [bob, eva]) t.equal(lines.at(-1), 'film is in /in')
+  },
+)
+
+t.test('a person who has all of a file replaces its sender', NEEDS_SLASHES, async (t) => {
+  const { simulation, ada, bob, step } = await simulateChats(t, { '/a': '1' })
+  const eva = open(simulation.createLyre({ name: 'eva' }))
+  await step(() => eva.lyre.start())
+  await step(() => ada.sent.toRoom('CHAT', '/a'))
+  for (const { received, lines } of [bob, eva]) {
+    await step(() => received.get('CHAT', '/in'))
+    await step(() => received.answer('y'))
+    t.equal(lines.at(-1), 'a is in /in')
+    await step(() => ada.sent.end())
+  }
+})
