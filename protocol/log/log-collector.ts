@@ -110,8 +110,8 @@ export type LogRefusal = 'malformed' | 'later' | 'doubled' | 'foreign' | 'duplic
 const JUMP_MS = 1_000
 /** How many gaps of one level are remembered, so that late records are not taken for duplicates. */
 const GAPS_MAX = 64
-/** How many runs of a node are known at a time, because records of the former run may still arrive. */
-const RUNS_MAX = 2
+/** How many runs of a node are always remembered, because records of the former run may still arrive. */
+const RUNS_MIN = 2
 /**
  * How many epochs are remembered per node, so that each restart is reported once. An epoch at or below the highest evicted epoch is treated
  * as already seen.
@@ -496,8 +496,19 @@ export class LogCollector {
       node.restarts++
       this.#hold({ type: 'restart', node: node.view, timeMs, epoch }, now)
     }
-    const run = known ?? { epoch, levels: new Map() }
-    if (known === undefined && node.runs.push(run) > RUNS_MAX) node.runs.shift()
+    return known ?? this.#addRun(node, epoch)
+  }
+
+  /**
+   * Earlier runs stay while all nodes together have room for them, because a node that keeps its uuid sends its saved runs again after
+   * each crash (log.md 6.5).
+   */
+  #addRun({ runs }: NodeRecord, epoch: number): Run {
+    const run = { epoch, levels: new Map() }
+    if (runs.push(run) <= RUNS_MIN) return run
+    let totalCount = 0
+    for (const node of this.#nodes.values()) totalCount += node.runs.length
+    if (runs.length > EPOCHS_MAX || totalCount > RUNS_MIN * this.#options.nodesMax) runs.shift()
     return run
   }
 

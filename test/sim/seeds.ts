@@ -236,4 +236,13 @@ export const SEEDS: readonly KeptSeed[] = [
     ms: 60_000,
     found: 'judge: it missed that the clock of the collector was set before the first record',
   },
+  {
+    seed: 359_718_328_960,
+    workload: 'logs',
+    faults: 'swarm',
+    fidelity: 'wire',
+    nodes: 6,
+    ms: 120_000,
+    found: 'collector: it repeated records of a node that had crashed three times with one uuid',
+  },
 ]

@@ -193,6 +193,19 @@ t.test('the 64 highest epochs are remembered, lower ones count as old (log.md 6.
   t.same(told, [0, 0, 0, 0, 1, 1, 0, 0, 0])
 })
 
+t.test('runs that a node sends again after a crash are not repeated (log.md 6.5)', async (t) => {
+  const repeatedOf = (options) => {
+    const collector = opened(SOURCE, options)
+    const epochs = Array.from({ length: 42 }, (_, index) => EPOCH + index)
+    for (const epoch of epochs) come(collector, { sequence: 1, epoch })
+    return epochs
+      .reverse()
+      .filter((epoch) => come(collector, { sequence: 1, epoch }) !== 'duplicate')
+  }
+  t.same(repeatedOf({ nodesMax: 64 }), [])
+  t.equal(repeatedOf({ nodesMax: 5 }).length, 32, 'all nodes together have a limit')
+})
+
 t.test('the offset of a clock is corrected (log.md 6.7)', async (t) => {
   const collector = collectorOf()
   const source = { ...SOURCE, timeMs: EPOCH - 3_600_000 }
