@@ -3,11 +3,13 @@
  * virtual one.
  */
 
+import assert from 'node:assert/strict'
 import { type DocHandle, type PeerId, Repo } from '@automerge/automerge-repo'
 import t, { type Test } from 'tap'
 import { type Lyre, Simulation } from '../../../../sim/index.ts'
 import { LyreNetworkAdapter } from '../../../../src/libraries/documents/automerge.ts'
 import { eventually } from '../../../support/heard.ts'
+import { catchWarnings } from '../../../support/warnings.ts'
 
 interface Notes {
   lines: string[]
@@ -19,6 +21,11 @@ interface Author {
 }
 
 function createAuthors(t: Test, simulation: Simulation, ...names: readonly string[]): Author[] {
+  // A Repo sets a negative delay for a change that comes over 100 ms after the last one, and newer versions of Node.js warn of that.
+  const warnings = catchWarnings(t)
+  t.teardown(() => {
+    for (const text of warnings) assert.match(text, /is a negative number/)
+  })
   t.teardown(() => simulation.stop())
   return names.map((name) => createAuthor(t, simulation.createLyre({ name }), name))
 }
