@@ -66,8 +66,13 @@ t.test('several typed or dragged files are each offered, if all of them exist', 
   const dragged = `'${at('c d')}' '${at("ada'\\''s")}' `
   ada.sent.toRoom('CHAT', IS_WINDOWS ? `"${at('c d')}" "${at("ada's")}"` : dragged)
   ada.sent.toRoom('CHAT', `${at('b').replaceAll(' ', '\\ ')} "${at('*.txt')}"`)
-  for (const name of ['c d', "ada's", 'b', 'e.txt']) await ada.shows(`/me offers ${name}, 1 byte`)
-  t.equal(ada.lines.length, 5)
+  const names = ["ada's", 'b', 'c d', 'e.txt']
+  // The files are read at the same time, so their offers come in any order.
+  for (const _ of names) await ada.shows('/me offers')
+  t.same(
+    ada.lines.slice(1).sort(),
+    names.map((name) => `CHAT: /me offers ${name}, 1 byte; /get saves it`),
+  )
 })
 
 t.test(
