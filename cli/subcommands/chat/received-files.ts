@@ -189,12 +189,12 @@ export class ReceivedFiles {
     }
     let cancel = lyre.clock.schedule(PROGRESS_MS, reportProgress)
     const ending = new AbortController()
-    const checkSender = (): void => {
-      if (hasCompleteCopy(offer) || progress?.bytes === offer.bytes) return
+    const checkSenders = (): void => {
+      if (canFinish(lyre, offer, progress?.bytes)) return
       ending.abort(new UsageError(`${name} is not saved, because its offer has ended`))
     }
-    lyre.on('value', checkSender)
-    checkSender()
+    lyre.on('value', checkSenders).on('problem', checkSenders)
+    checkSenders()
     try {
       await offer.fetch({
         to: folder,
@@ -206,7 +206,7 @@ export class ReceivedFiles {
       })
     } finally {
       cancel()
-      lyre.off('value', checkSender)
+      lyre.off('value', checkSenders).off('problem', checkSenders)
     }
     if (group === undefined) offer.close()
     this.#done.add(offer)
@@ -231,11 +231,20 @@ export class ReceivedFiles {
   }
 }
 
-/** Whether a peer has all of an offer. Receivers that have only parts would wait for each other for ever. */
-function hasCompleteCopy({ peers, fleet }: Offer): boolean {
-  return peers.some(({ uuid }) =>
-    fleet.every(({ peer, progress }) => peer.uuid !== uuid || progress === 1),
+/**
+ * Whether a download can still finish. If no one has the whole offer, the receivers may have all pieces between them. Their parts may also
+ * be the same ones, and then they would wait for each other for ever.
+ */
+function canFinish(lyre: Lyre, offer: Offer, ownBytes: number | undefined): boolean {
+  const { name, bytes, peers, fleet } = offer
+  const shares = peers.map(
+    ({ uuid }) => fleet.find(({ peer }) => peer.uuid === uuid)?.progress ?? 1,
   )
+  if (ownBytes === bytes || shares.includes(1)) return true
+  const isStuck = lyre
+    .problems()
+    .some(({ code, subject }) => code === 'fetch-stuck' && subject === name)
+  return !isStuck && shares.reduce((sum, share) => sum + share, (ownBytes ?? 0) / bytes) >= 1
 }
 
 function placeOf({ name }: Offer, folder: string): string {

@@ -268,29 +268,52 @@ t.test('both people learn that a private file has not arrived', NEEDS_SLASHES, a
   t.equal(bob.lines.at(-1), 'a is not saved, because its offer has ended')
 })
 
+/** Ada sends a file of eight pieces to bob and eva, and ends her offer after `ms`. */
+async function interruptFilm(t: Test, ms: number) {
+  const film = new Uint8Array(8_000_000).map((_, index) => index % 251)
+  const { simulation, ada, bob, step } = await simulateChats(t, { '/film': film })
+  const eva = open(simulation.createLyre({ name: 'eva' }))
+  const receivers = [bob, eva]
+  await step(() => eva.lyre.start())
+  const send = async () => {
+    await step(() => ada.sent.toRoom('CHAT', '/film'))
+    await step(() => receivers.map(({ received }) => received.get('CHAT', '/in')))
+    await step(() => receivers.map(({ received }) => received.answer('y')))
+  }
+  await send()
+  await simulation.run(ms)
+  await step(() => ada.sent.end())
+  const lastLines = () => [...new Set(receivers.map(({ lines }) => lines.at(-1)))]
+  return { simulation, send, lastLines }
+}
+
+const FILM_ENDED = 'film is not saved, because its offer has ended'
+
 t.test(
-  'people with only a part of a file stop waiting when its sender leaves, and can get it again',
+  'people with too little of a file stop waiting when its sender leaves, and can get it again',
   NEEDS_SLASHES,
   async (t) => {
-    const film = new Uint8Array(4_000_000).map((_, index) => index % 251)
-    const { simulation, ada, bob, step } = await simulateChats(t, { '/film': film })
-    const eva = open(simulation.createLyre({ name: 'eva' }))
-    await step(() => eva.lyre.start())
-    const sendToBoth = async () => {
-      await step(() => ada.sent.toRoom('CHAT', '/film'))
-      await step(() => [bob, eva].map(({ received }) => received.get('CHAT', '/in')))
-      await step(() => [bob, eva].map(({ received }) => received.answer('y')))
-    }
-    await sendToBoth()
-    await simulation.run(25_000)
-    await step(() => ada.sent.end())
-    for (const { lines } of [bob, eva])
-      t.equal(lines.at(-1), 'film is not saved, because its offer has ended')
-    await sendToBoth()
-    await simulation.run(90_000)
-    for (const { lines } of [bob, eva]) t.equal(lines.at(-1), 'film is in /in')
+    const { simulation, send, lastLines } = await interruptFilm(t, 25_000)
+    t.same(lastLines(), [FILM_ENDED])
+    await send()
+    await simulation.run(120_000)
+    t.same(lastLines(), ['film is in /in'])
   },
 )
+
+t.test('people who have all pieces between them need no sender', NEEDS_SLASHES, async (t) => {
+  const { simulation, lastLines } = await interruptFilm(t, 65_000)
+  t.notMatch(lastLines().join(), 'film is in')
+  await simulation.run(120_000)
+  t.same(lastLines(), ['film is in /in'])
+})
+
+t.test('people who all lack the same piece stop when nothing arrives', NEEDS_SLASHES, async (t) => {
+  const { simulation, lastLines } = await interruptFilm(t, 50_000)
+  t.notMatch(lastLines().join(), FILM_ENDED)
+  await simulation.run(120_000)
+  t.same(lastLines(), [FILM_ENDED])
+})
 
 t.test('a person who has all of a file replaces its sender', NEEDS_SLASHES, async (t) => {
   const { simulation, ada, bob, step } = await simulateChats(t, { '/a': '1' })
