@@ -142,8 +142,8 @@ export class Conversation {
     this.sent.enter(lyre)
     this.#received.enter(lyre)
     this.#status.enter(lyre)
-    // Listen for `exit` directly, because handleEvent() misses events if the output is read slowly.
-    lyre.on('exit', ({ peer, lost }) => this.deliveries.settle(peer.uuid, lost))
+    // The deliveries listen to the node themselves, because handleEvent() misses events if the output is read slowly.
+    this.deliveries.watch(lyre)
     for (const group of lyre.ownGroups()) {
       this.#rooms.add(group)
       this.#received.join(group)

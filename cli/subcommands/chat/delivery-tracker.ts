@@ -6,6 +6,8 @@ import { Recent } from '../../shared/bounded-cache.ts'
 
 /** For how many exited peers the count of lost messages is kept, so that the chat can show it later. */
 const SETTLED_MAX = 1_024
+/** How often the node is asked what its peers have confirmed. */
+const CHECK_MS = 1_000
 
 /** The delivery counts of a chat. */
 export interface Outcome {
@@ -20,6 +22,8 @@ export interface Outcome {
 export class Deliveries {
   /** How many messages each peer was sent, by uuid. */
   readonly #counts = new Map<string, number>()
+  /** How many of the last messages each peer may not have read, by uuid. It has no entry for a peer that has read all. */
+  readonly #unread = new Map<string, number>()
   /** For each set of recipients, maps each recipient that still awaits settle() to the number of the set's last message. */
   readonly #open = new Map<string, Map<string, number>>()
   readonly #lostCounts = new Recent<string, number>(SETTLED_MAX)
@@ -27,6 +31,20 @@ export class Deliveries {
   #unheard = 0
   #lost = 0
   #isDoubtful = false
+
+  /** Follows what the peers of a started node confirm, and settles those that exit. */
+  watch(lyre: Lyre): void {
+    lyre.on('exit', ({ peer, lost }) => this.settle(peer.uuid, lost))
+    // The node counts its own messages about files too. Without this check, the loss of one would be blamed on a line that was read long ago.
+    void lyre.every(CHECK_MS, () => {
+      if (this.#unread.size === 0) return
+      for (const { uuid, waiting, unconfirmed } of lyre.diagnostics().peers) {
+        const unread = Math.min(waiting + unconfirmed, this.#unread.get(uuid) ?? 0)
+        if (unread === 0) this.#unread.delete(uuid)
+        else this.#unread.set(uuid, unread)
+      }
+    })
+  }
 
   /** Counts a message. */
   add(recipients: readonly Pick<Peer, 'uuid'>[]): void {
@@ -36,7 +54,10 @@ export class Deliveries {
       return
     }
     const numbers = new Map(recipients.map(({ uuid }) => [uuid, (this.#counts.get(uuid) ?? 0) + 1]))
-    for (const [uuid, number] of numbers) this.#counts.set(uuid, number)
+    for (const [uuid, number] of numbers) {
+      this.#counts.set(uuid, number)
+      this.#unread.set(uuid, (this.#unread.get(uuid) ?? 0) + 1)
+    }
     this.#open.set([...numbers.keys()].join(), numbers)
   }
 
@@ -51,8 +72,9 @@ export class Deliveries {
    */
   settle(uuid: string, unconfirmed: number): void {
     const count = this.#counts.get(uuid) ?? 0
-    const unread = Math.min(unconfirmed, count)
+    const unread = Math.min(unconfirmed, this.#unread.get(uuid) ?? 0)
     const read = count - unread
+    this.#unread.delete(uuid)
     if (!this.#counts.delete(uuid)) return
     this.#lostCounts.set(uuid, unread)
     this.#lost += unread

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { Deliveries } from '../../../../cli/subcommands/chat/delivery-tracker.ts'
+import { Simulation } from '../../../../sim/index.ts'
 
 /** @param messages the recipients of each message, a letter for each. */
 function isDelivered(messages: string[], unread: Record<string, number>): boolean {
@@ -28,4 +29,26 @@ t.test('messages of the node about files do not count as lost lines', async (t) 
   deliveries.add([{ uuid: 'a' }])
   for (const uuid of 'ab') deliveries.settle(uuid, 3)
   t.same([deliveries.lostAt('a'), deliveries.lostAt('b'), deliveries.outcome.lost], [1, 0, 1])
+})
+
+t.test('a line that a peer has confirmed stays delivered, whatever is lost later', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  t.teardown(() => simulation.stop())
+  const [ada, bob] = ['ada', 'bob'].map((name) => simulation.createLyre({ name }))
+  await Promise.all([ada.start(), bob.start()])
+  await simulation.run(2_000)
+  const deliveries = new Deliveries()
+  deliveries.watch(ada)
+  const { uuid } = bob
+  const say = (line: string) => {
+    ada.whisper(uuid, line)
+    deliveries.add([{ uuid }])
+  }
+  say('read')
+  await simulation.run(2_000)
+  simulation.crash(bob)
+  say('unread')
+  ada.whisper(uuid, 'about a file')
+  await simulation.run(60_000)
+  t.equal(deliveries.lostAt(uuid), 1)
 })
