@@ -84,9 +84,12 @@ export class RoomOffers {
   /** The latest version of each offer that can still be fetched. */
   list(): Offer[] {
     const latest = new Set(listOffers(this.#lyre).map(keyOf))
-    return sortedOffers(
-      [...this.#offers].filter((offer) => latest.has(keyOf(offer)) && this.#isShown(offer)),
+    const shown = [...this.#offers].filter(
+      (offer) => latest.has(keyOf(offer)) && this.#isShown(offer),
     )
+    // After a restart, a sender's new offer is unrelated to its earlier one, which the people who saved it still pass on.
+    const current = new Set(shown.filter(hasSender).map(titleOf))
+    return sortedOffers(shown.filter((offer) => hasSender(offer) || !current.has(titleOf(offer))))
   }
 
   /** The sender of an offer, for the screen. */
@@ -141,6 +144,15 @@ export class RoomOffers {
     if (news.length > LINES_MAX)
       notice(`${news.length - LINES_MAX} more offers${where}; /get lists all`)
   }
+}
+
+/** Whether the sender itself still offers it. */
+function hasSender({ from, peers }: Offer): boolean {
+  return peers.some(({ name }) => name === from)
+}
+
+function titleOf({ name, from }: Offer): string {
+  return JSON.stringify([name, from])
 }
 
 function keyOf({ group, id, from }: Offer): string {

@@ -327,3 +327,26 @@ t.test('a person who has all of a file replaces its sender', NEEDS_SLASHES, asyn
     await step(() => ada.sent.end())
   }
 })
+
+t.test(
+  'a file that a restarted sender offers again hides the version that others pass on',
+  NEEDS_SLASHES,
+  async (t) => {
+    const { simulation, ada, bob, step } = await simulateChats(t, { '/plan': 'old' })
+    await step(() => ada.sent.toRoom('CHAT', '/plan'))
+    await step(() => bob.received.get('CHAT', '/in'))
+    await step(() => bob.received.answer('y'))
+    await step(() => ada.lyre.stop())
+    // The state folder gives the node a series of its own, as each run of a chat has one.
+    const again = open(simulation.createLyre({ name: 'ada', state: 'state' }))
+    const eva = open(simulation.createLyre({ name: 'eva' }))
+    simulation.disk(again.lyre).writeFile('/plan', 'newer')
+    await step(() => [again, eva].map(({ lyre }) => lyre.start()))
+    await step(() => again.sent.toRoom('CHAT', '/plan'))
+    await step(() => eva.received.get('CHAT', '/in'))
+    t.same(
+      eva.lines.filter((line) => line.startsWith('plan: ')),
+      ['plan: 5 bytes, from ada'],
+    )
+  },
+)
