@@ -1,6 +1,7 @@
 // Gets the lines that a chat has missed in one room from the other members. Spec: earlier.md.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
+import { Recent } from '../../shared/bounded-cache.ts'
 import type { AgedLine } from './earlier-lines-codec.ts'
 import type { RoomMemory, StoredLine } from './recent-lines.ts'
 
@@ -10,6 +11,8 @@ const CHOICE_MS = 300
 const ANSWER_TIMEOUT_MS = 3_000
 /** How many members are asked for their lines. */
 const GETS_MAX = 3
+/** How many former members are remembered. */
+const FORMER_MAX = 1_024
 
 /** The dependencies of CatchUp. */
 export interface CatchUpOptions {
@@ -29,12 +32,15 @@ interface Member {
   state: 'met' | 'asked' | 'counted' | 'awaited' | 'done'
   /** How many lines the member has stored. */
   count: number
+  /** Whether the member was here before. It may have other lines than this chat then, even if it has no more. */
+  readonly isBack: boolean
 }
 
 /** Fetches the missed lines of one room from its members. Call close() at the end. */
 export class CatchUp {
   readonly #options: CatchUpOptions
   readonly #members = new Map<string, Member>()
+  readonly #former = new Recent<string, true>(FORMER_MAX)
   #getsLeft = GETS_MAX
   /** Whether a member has sent its lines since this chat was last alone. */
   #hasLines = false
@@ -48,14 +54,18 @@ export class CatchUp {
   /** Adds a member of the room, and asks how many lines it has. Call it again when that member enters the channel. */
   meet(uuid: string): void {
     const { send } = this.#options
-    const member = this.#members.get(uuid) ?? { state: 'met', count: 0 }
+    const isBack = this.#former.get(uuid) === true
+    if (isBack) this.#getsLeft = GETS_MAX
+    const member = this.#members.get(uuid) ?? { state: 'met', count: 0, isBack }
     this.#members.set(uuid, member)
     if (member.state === 'met' && this.#getsLeft > 0 && send(uuid, 'ask')) member.state = 'asked'
   }
 
   /** Removes a member. If it was the last one, catching up starts over, because this chat may miss lines while it is alone. */
   part(uuid: string): void {
-    if (!this.#members.delete(uuid) || this.#members.size > 0) return
+    if (!this.#members.delete(uuid)) return
+    this.#former.set(uuid, true)
+    if (this.#members.size > 0) return
     this.#getsLeft = GETS_MAX
     this.#hasLines = false
   }
@@ -107,7 +117,7 @@ export class CatchUp {
     const { memory, send } = this.#options
     const known = this.#hasLines ? memory.lines.length : 0
     const [best] = [...this.#members]
-      .filter(([, { state, count }]) => state === 'counted' && count > known)
+      .filter(([, { state, count, isBack }]) => state === 'counted' && (isBack || count > known))
       .sort(([, one], [, other]) => other.count - one.count)
     if (best === undefined || this.#getsLeft === 0) return
     const [uuid, member] = best

@@ -113,6 +113,25 @@ t.test('after a lost connection, both sides get only what they missed', async (t
   t.ok((bob.ages[0] ?? 0) < 40_000, 'it is the second ok')
 })
 
+t.test('after a split with people on both sides, all get the lines of the other', async (t) => {
+  const { simulation, chat, settle } = createRoom(t)
+  const ada = await chat('ada')
+  ada.say('hello')
+  const [al, bob, bea] = [await chat('al'), await chat('bob'), await chat('bea')]
+  await settle()
+  simulation.partition([[ada.lyre, al.lyre]])
+  await simulation.run(40_000)
+  al.say('left')
+  bob.say('right')
+  await settle()
+  simulation.heal()
+  await simulation.run(10_000)
+  t.same(
+    [ada, al, bob, bea].map(({ shown }) => shown.map((one) => one.split(' ')[1]).join()),
+    ['right', 'hello,right', 'hello,left', 'hello,left'],
+  )
+})
+
 t.test('a line that is on its way over a slow link is not shown as an earlier one', async (t) => {
   const { simulation, node, chat, settle } = createRoom(t)
   const [ada, eve] = [await chat('ada'), await node('eve')]
