@@ -125,11 +125,7 @@ export class SentFiles {
       return
     }
     const path = pathOf(typed)
-    const name = expandWildcards(path)
-      .map((one) => basename(one))
-      .join(', ')
-      .slice(0, NAME_LENGTH_MAX)
-      .replace(/\p{Surrogate}$/u, '')
+    const name = offerNameOf(expandWildcards(path))
     const sent: Sent = { to, path, name, ending: new AbortController(), state: 'reading' }
     const earlier =
       typeof to === 'string'
@@ -224,4 +220,12 @@ export class SentFiles {
 
 function isFor({ to }: Sent, uuid: string | undefined): boolean {
   return typeof to !== 'string' && to.uuid === uuid
+}
+
+/** The name of an offer. If the names of its files are too long together, it says how many files there are. */
+function offerNameOf(paths: readonly string[]): string {
+  const all = paths.map((path) => basename(path)).join(', ')
+  if (all.length <= NAME_LENGTH_MAX) return all
+  const ending = paths.length === 1 ? '…' : `… (${paths.length} in all)`
+  return all.slice(0, NAME_LENGTH_MAX - ending.length).replace(/\p{Surrogate}$/u, '') + ending
 }

@@ -350,3 +350,12 @@ t.test(
     )
   },
 )
+
+t.test('the shortened name of an offer says how many files it has', async (t) => {
+  const names = Array.from({ length: 30 }, (_, index) => `photo-${index}.jpg`)
+  const folder = t.testdir(Object.fromEntries(names.map((name) => [name, '1'])))
+  const [ada] = await createChats(t)
+  ada.sent.toRoom('CHAT', `"${join(folder, '*.jpg')}"`)
+  await ada.shows('/me offers')
+  t.match(ada.lines[0], /offers photo-0\.jpg, .*… \(30 in all\), 30 bytes/)
+})
