@@ -191,7 +191,10 @@ export class ReceivedFiles {
     const ending = new AbortController()
     const checkSenders = (): void => {
       if (canFinish(lyre, offer, progress?.bytes)) return
-      ending.abort(new UsageError(`${name} is not saved, because its offer has ended`))
+      // A node that stops loses all peers, although their offers go on.
+      const why =
+        lyre.state === 'started' ? ', because its offer has ended' : ' yet; /get resumes it'
+      ending.abort(new UsageError(`${name} is not saved${why}`))
     }
     lyre.on('value', checkSenders).on('problem', checkSenders)
     checkSenders()

@@ -359,3 +359,16 @@ t.test('the shortened name of an offer says how many files it has', async (t) =>
   await ada.shows('/me offers')
   t.match(ada.lines[0], /offers photo-0\.jpg, .*… \(30 in all\), 30 bytes/)
 })
+
+t.test(
+  'a person who leaves during a download learns that it can go on',
+  NEEDS_SLASHES,
+  async (t) => {
+    const { ada, bob, step } = await simulateChats(t, { '/a': new Uint8Array(900_000) })
+    await step(() => ada.sent.toRoom('CHAT', '/a'))
+    await step(() => bob.received.get('CHAT', '/in'))
+    await step(() => bob.received.answer('y'))
+    await step(() => bob.lyre.stop())
+    t.equal(bob.lines.at(-1), 'a is not saved yet; /get resumes it')
+  },
+)
