@@ -1,4 +1,4 @@
-// Finds the programs in the folder of an application, and those among them that other machines would not see.
+// Finds the programs in the folder of an application, and those among them that other machines would not see, or that would run unencrypted.
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,6 +7,8 @@ const MAIN_FILES = ['main', 'index'].flatMap((name) =>
   ['mjs', 'js', 'cjs'].map((end) => `${name}.${end}`),
 )
 const SCRIPT = /\.[cm]?js$/
+const CREATES_NODE = /\bcreateLyre\(/
+const KEY_OPTION = /\b(networkKey|deviceKey)\b/
 const LOOPBACK_OPTION = /\binterface: *['"]127\.0\.0\.1['"]/
 
 /** Finds the default main file. The result is empty if there is none. */
@@ -23,8 +25,25 @@ export function guessPrograms(folder: string): string[] {
 
 /** The files that keep their node on its machine. The examples do that, and people install them as they are. */
 export function filesOnLoopback(folder: string, files: readonly string[]): string[] {
+  return filesWhere(folder, files, (code) => LOOPBACK_OPTION.test(code))
+}
+
+/** Warns of each file that would ignore the key of its machine, because only startLyre() looks for one. */
+export function keylessWarnings(folder: string, files: readonly string[]): string[] {
+  const isKeyless = (code: string): boolean => CREATES_NODE.test(code) && !KEY_OPTION.test(code)
+  return filesWhere(folder, files, isKeyless).map(
+    (file) =>
+      `${file} calls createLyre() without a key, so it runs unencrypted, and machines without the key can reach it: use startLyre(), which finds the key`,
+  )
+}
+
+function filesWhere(
+  folder: string,
+  files: readonly string[],
+  isChosen: (code: string) => boolean,
+): string[] {
   return [...new Set(files)].filter((file) =>
-    LOOPBACK_OPTION.test(unlessUnreadable(() => readFileSync(join(folder, file), 'utf8')) ?? ''),
+    isChosen(unlessUnreadable(() => readFileSync(join(folder, file), 'utf8')) ?? ''),
   )
 }
 

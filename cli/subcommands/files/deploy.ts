@@ -2,7 +2,7 @@
 
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import { deploy, deployBack, RolloutError } from '../../../src/libraries/files/index.ts'
-import { filesOnLoopback, guessPrograms } from '../../shared/app-programs.ts'
+import { filesOnLoopback, guessPrograms, keylessWarnings } from '../../shared/app-programs.ts'
 import {
   integer,
   listed,
@@ -111,11 +111,12 @@ function run(
   }
   const [flag] = Object.entries(forFiles).find(([, value]) => value !== undefined) ?? []
   if (back && flag !== undefined) throw new UsageError(`--back sends no files: leave out ${flag}`)
-  const hidden = folder === undefined || back ? [] : filesOnLoopback(folder, guessPrograms(folder))
+  const programs = folder === undefined || back ? [] : guessPrograms(folder)
   const options = { want: [], headers: PUBLISHER_HEADERS }
   return visit({ ...settings, name, options }, io, async (visit) => {
     const { lyre, network, signal, print, warn, printError } = visit
-    for (const file of hidden)
+    for (const text of keylessWarnings(folder ?? '', programs)) warn(sanitize(text))
+    for (const file of filesOnLoopback(folder ?? '', programs))
       warn(
         `${sanitize(file)} has interface: '127.0.0.1', so other machines will not see it unless LYRE_INTERFACE is set: remove that option`,
       )

@@ -2,7 +2,7 @@
 
 import { listVersion, type Proof, signVersion } from '../../../src/libraries/files/index.ts'
 import { readSwitch, TEXT_OPTIONS } from '../../../src/node/flag-options.ts'
-import { filesOnLoopback, findMain } from '../../shared/app-programs.ts'
+import { filesOnLoopback, findMain, keylessWarnings } from '../../shared/app-programs.ts'
 import { pluralize } from '../../shared/event-formatter.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
@@ -142,7 +142,7 @@ function changesOf(flags: InstallFlags): Changes {
   return { name: as, group, main, exclude, programs: program?.flat(), variables }
 }
 
-/** Names what may keep the programs from their peers, although this computer reaches the machine. */
+/** Names what may keep the programs from their peers or leave them open, although this computer reaches the machine. */
 function networkWarnings({ folder, flags }: Setup, settings: Settings): string[] {
   const variables = new Map(settings.variables)
   const files = settings.programs.flatMap((one) => commandOf(one, settings).slice(0, 1))
@@ -156,6 +156,7 @@ function networkWarnings({ folder, flags }: Setup, settings: Settings): string[]
       (file) =>
         `${file} has interface: '127.0.0.1', so no other machine will see it: remove that option, or add --env LYRE_INTERFACE=wlan0`,
     ),
+    ...keylessWarnings(folder, files),
     ...withheld.map(
       ({ flag, variable }) =>
         `${flag.split(' ')[0]} applies only to this command: if the services need it too, add --env ${variable}=...`,

@@ -92,6 +92,13 @@ t.test('a machine is refused with the cause', async (t) => {
   t.same(warnings, [])
   await plan({})
   t.match(warnings, [/main.js has interface.*no other machine/], 'loopback only gets a warning')
+  warnings.length = 0
+  writeFileSync(`${folder}/main.js`, 'createLyre({ networkKey: savedNetworkKey() })')
+  await plan({})
+  t.same(warnings, [])
+  writeFileSync(`${folder}/main.js`, "createLyre({ name: 'door' })")
+  await plan({})
+  t.match(warnings, [/main.js calls createLyre\(\) without a key, so it runs unencrypted/])
 })
 
 t.test('an interrupted admission goes on, and another machine does not get its name', async (t) => {
