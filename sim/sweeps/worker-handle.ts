@@ -47,8 +47,11 @@ export class ScenarioRefused extends UsageError {
   }
 }
 
-/** The size of V8's young generation. Large, because nearly all objects are short-lived, and a larger one is collected less often. */
-const YOUNG_MIB = 96
+/**
+ * The size of V8's young generation. One collection can move a third of it into the old generation. Node.js lets a thread exceed its
+ * heap limit by only 16 MiB, and aborts the whole process beyond that.
+ */
+const YOUNG_MIB = 48
 const HANG_MS = 10_000
 /** Scales the hang limit on a slow machine: a callback may take this many times as long as the thread took to start. */
 const HANG_STARTS = 20
