@@ -20,6 +20,8 @@ interface Sent {
   readonly to: string | Peer
   /** The path of the files. It may contain wildcards. */
   readonly path: string
+  /** What the path matched when the user typed it. A file that matches only later was never sent. */
+  readonly matches: readonly string[]
   /** The name of the offer. A later offer with the same name is a new version. */
   readonly name: string
   /** Aborts the offer on the current node, even while the files are still being read. */
@@ -125,8 +127,9 @@ export class SentFiles {
       return
     }
     const path = pathOf(typed)
-    const name = offerNameOf(expandWildcards(path))
-    const sent: Sent = { to, path, name, ending: new AbortController(), state: 'reading' }
+    const matches = expandWildcards(path)
+    const name = offerNameOf(matches)
+    const sent: Sent = { to, path, matches, name, ending: new AbortController(), state: 'reading' }
     const earlier =
       typeof to === 'string'
         ? [...this.#sent].filter((other) => other.to === to)
@@ -156,7 +159,7 @@ export class SentFiles {
     sent.ending = new AbortController()
     const { signal } = sent.ending
     try {
-      const share = await publish(this.#lyre, sent.to, expandWildcards(sent.path), {
+      const share = await publish(this.#lyre, sent.to, sent.matches, {
         name: sent.name,
         once: true,
         signal,

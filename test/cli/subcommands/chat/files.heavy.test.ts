@@ -1,6 +1,6 @@
 /** Files in a chat. */
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { ReceivedFiles } from '../../../../cli/subcommands/chat/received-files.ts'
@@ -8,6 +8,7 @@ import { SentFiles } from '../../../../cli/subcommands/chat/sent-files.ts'
 import { pathOf } from '../../../../cli/subcommands/chat/typed-paths.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import type { Lyre } from '../../../../src/index.ts'
+import { listOffers } from '../../../../src/libraries/files/index.ts'
 import { simulatedDevices } from '../../../support/devices.ts'
 import { Heard } from '../../../support/heard.ts'
 import { createNodes } from '../../../support/nodes.ts'
@@ -115,6 +116,18 @@ t.test('files stay on offer when a person changes their name', async (t) => {
   await other.shows('a: 1 byte, from eva')
   chat.sent.leave('CHAT')
   t.same(eva.lyre.ownValues(), [], 'a person who leaves a room takes the files back')
+})
+
+t.test('a new name offers no file that a wildcard has only matched since', async (t) => {
+  const folder = t.testdir({ 'one.jpg': 'x' })
+  const [ada, eva] = await createNodes(t, ['ada', 'eva'])
+  const chat = open(ada.lyre)
+  chat.sent.toRoom('CHAT', `"${join(folder, '*.jpg')}"`)
+  await chat.shows('offers one.jpg')
+  writeFileSync(join(folder, 'private.jpg'), 'y')
+  chat.sent.enter(eva.lyre)
+  await chat.shows('again, as it is now')
+  t.match(listOffers(eva.lyre), [{ files: 1 }])
 })
 
 t.test('the question says that a file replaces one with the same name', async (t) => {
