@@ -135,8 +135,9 @@ function run(
       onRollout: report.update.bind(report),
     }
     const cancel = network.schedule(SILENCE_MS, () => {
-      if (!report.hasBegun)
-        print(`looking for the machines of ${sanitize(group)}. Ctrl-C ends this`)
+      if (report.hasMachines) return
+      print(`looking for the machines of ${sanitize(group)}. Ctrl-C ends this`)
+      if (report.hasBegun) print('if they know the application by another name, add --as NAME')
     })
     try {
       await lyre.start({ signal })

@@ -310,7 +310,7 @@ export class Deployment {
           `the rollout has stopped, because ${this.#failure ?? this.#release.reason}`),
       isLate && 'no machine has made progress in time (--wait)',
       machines.length === 0 &&
-        `no machine of ${this.#group} follows ${name}: start lyre fetch --atomic there`,
+        `no machine of ${this.#group} follows ${name}: start lyre fetch --atomic there, or use the name that they follow (--as)`,
       lacking.length > 0 && `without it: ${namesOf(lacking)}`,
       missing.length > 0 && `missing: ${missing.join(', ')}`,
       stage === 'open' &&

@@ -227,7 +227,8 @@ export function isCalled(
   name: string,
   isEnforced: boolean,
 ): boolean {
-  if (own === name || uuid === name) return true
+  // `lyre install` takes pi-1.local for the machine that is called pi-1.
+  if ([own, `${own}.local`, uuid].includes(name)) return true
   if (isEnforced) return device?.name === name && device.via === undefined
   return headers[ID_HEADER] === name || (name.length >= UUID_DIGITS_MIN && uuid.startsWith(name))
 }

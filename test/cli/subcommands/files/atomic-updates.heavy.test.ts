@@ -182,3 +182,10 @@ t.test('deploy and fetch refuse flags that do not fit', async (t) => {
     t.match(await lyre([...args, '--group', 'G', ...(await network())]), { code: 2, errors })
   }
 })
+
+t.test('a deploy that no machine follows suggests --as while it waits', async (t) => {
+  const { at, node } = await setUp(t)
+  callCommand(t, ['fetch', 'shop', '--to', at('to'), '--watch', '--atomic', ...node])
+  const deploying = callCommand(t, ['deploy', at('app'), ...node])
+  t.match(await deploying.next('another name'), 'add --as NAME')
+})

@@ -45,6 +45,12 @@ t.test(
   },
 )
 
+t.test('a machine can be expected by its host name in the domain .local', async (t) => {
+  const site = await createSite(['a'])
+  const error = await site.deploy('one', { expect: ['a.local', 'b.local'] })
+  t.same(error.rollout.missing, ['b.local'])
+})
+
 t.test('machines serve a release after a power cut, and a latecomer takes it', async (t) => {
   const site = await createSite(['a', 'b'])
   await site.deploy('one')
