@@ -6,12 +6,12 @@ import { filesOnLoopback, findMain, keylessWarnings } from '../../shared/app-pro
 import { pluralize } from '../../shared/event-formatter.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
-import { isNameless } from '../../shared/visitor-headers.ts'
 import { formatSize } from '../../terminal/transfer-progress.ts'
 import { finishReplacement } from '../devices/replacement.ts'
 import { type Membership, networkFlags, planAdmission } from './admission.ts'
 import { checkPrograms, send } from './app-upload.ts'
 import type { InstallFlags } from './flags.ts'
+import { checkFleet } from './fleet-check.ts'
 import { awaitHealth, describeSplit } from './health-check.ts'
 import type { Findings } from './machine/installer.ts'
 import { APPS, INSTALLATIONS, KEYS, NETWORK_KEY } from './machine/machine.ts'
@@ -65,6 +65,8 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   const entries = await listVersion(folder, { exclude, signal })
   checkPrograms(folder, entries, settings)
   for (const warning of networkWarnings(setup, settings)) warn(warning)
+  const canLook = findings.isBooted && membership.key !== undefined && !flags.dryRun
+  if (canLook && group !== findings.settings.group) await lookAtFleet(setup, group)
   const sizes = entries.flatMap((entry) => (entry.kind === 'file' ? entry.bytes : []))
   const size = `${pluralize(sizes.length, 'file')}, ${formatSize(sizes.reduce((sum, bytes) => sum + bytes, 0))}`
   const step = async (
@@ -97,7 +99,7 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
     return { state: 'written', group }
   }
   print('installed; waiting until the services have started')
-  await verify(setup, name, settings, findings.units.length === 0)
+  await verify(setup, name, settings)
   print(`ok, as ${name}`)
   return { state: 'ok', name, group }
 }
@@ -196,11 +198,20 @@ async function sign(
   return signature
 }
 
+async function lookAtFleet({ app, flags, io, names, warn }: Setup, group: string): Promise<void> {
+  const newcomer = { app, group, isGroupNamed: flags.group !== undefined, names }
+  await visit({ ...networkFlags(flags), isObserver: true }, io, async (visitor) => {
+    const warning = await checkFleet(visitor, newcomer, flags.wait ?? WAIT_MS)
+    if (warning !== undefined) warn(warning)
+    return 0
+  })
+  io.signal.throwIfAborted()
+}
+
 async function verify(
-  { target, flags, io, names, warn }: Setup,
+  { target, flags, io, warn }: Setup,
   name: string,
   settings: Settings,
-  isNew: boolean,
 ): Promise<void> {
   const addresses = await target.settle()
   const variables = new Map(settings.variables)
@@ -222,14 +233,6 @@ async function verify(
     if (faults.length > 0)
       throw new Error(['it is installed, but not ok', ...faults, journal].join('\n'))
     for (const warning of warnings) warn(warning)
-    const { group } = settings
-    const hasFleet = visitor.lyre
-      .peersInGroup(group)
-      .some((peer) => !names.has(peer.name) && !isNameless(peer))
-    if (isNew && hasFleet)
-      warn(
-        `it has joined the machines of ${group}, so it takes their last deploy if they had one: run lyre deploy to give all this version`,
-      )
     return 0
   })
   io.signal.throwIfAborted()

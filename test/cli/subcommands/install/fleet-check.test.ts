@@ -1,0 +1,29 @@
+import t from 'tap'
+import { checkFleet } from '../../../../cli/subcommands/install/fleet-check.ts'
+import { createSite } from '../../../support/deploy.ts'
+
+async function check(site, changes) {
+  const lyre = await site.laptop()
+  const newcomer = { app: 'app', group: 'G', isGroupNamed: false, names: new Set(), ...changes }
+  const checking = checkFleet({ lyre }, newcomer, 60_000)
+  const result = await site.simulation.runUntil(checking.catch((error) => error))
+  await site.simulation.runUntil(lyre.stop())
+  return result
+}
+
+t.test('a machine joins a fleet with a deploy only if the user names its group', async (t) => {
+  const site = await createSite(['a', 'b'])
+  await site.deploy('one')
+  t.match(await check(site), {
+    message: /nothing is installed.* G has a deploy of app \(on a, b\).*add --group G/s,
+  })
+  t.match(await check(site, { isGroupNamed: true }), /^the group G .* run lyre deploy/)
+  t.equal(await check(site, { group: 'H' }), undefined)
+  t.equal(await check(site, { app: 'door', isGroupNamed: true }), undefined)
+})
+
+t.test('machines of earlier runs in the default group cause a warning', async (t) => {
+  const site = await createSite(['a', 'b'])
+  t.match(await check(site, { names: new Set(['a']) }), /^it shares the group G with b,/)
+  t.equal(await check(site, { names: new Set(['a', 'b']) }), undefined)
+})
