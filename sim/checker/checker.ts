@@ -64,8 +64,8 @@ export class Checker {
     const run = { clock: simulation, nodes, troubles }
     const report: Report = (invariant, about) => this.#find(invariant, about)
     const conditions = conditionsOf(options)
-    const sessions = new SessionChecks(run, conditions, report)
     const messages = new MessageChecks(run, conditions, report)
+    const sessions = new SessionChecks({ ...run, messages }, conditions, report)
     const limits = new LimitChecks(run, options.faults, report)
     const problems = new ProblemChecks(run, conditions, report)
     const seals = new SealChecks(nodes, report)

@@ -255,6 +255,13 @@ export class MessageChecks {
     this.#report('I15', { node, peer: sender, expected, seen })
   }
 
+  /** Whether a message is still on its way over a connection so slow that it may take any time. */
+  isCrawling(sender: CheckedNode, receiver: CheckedNode): boolean {
+    const { messages = [], next = 0 } =
+      this.#conversations.get(sender.uuid)?.get(receiver.uuid) ?? {}
+    return this.#conditions.isSlow && messages.slice(next).some((one) => one.sender === sender)
+  }
+
   /** The stalled pairs of sender and receiver: a whisper has waited since `since`, the session is still up, and nothing has arrived. */
   *stalledPairs(since: number): Iterable<readonly [CheckedNode, CheckedNode]> {
     for (const [from, conversations] of this.#conversations) {

@@ -36,6 +36,11 @@ export interface Conditions {
   readonly nodeCount: number
 }
 
+/** What the checks of messages know about a pair of nodes. */
+interface Traffic {
+  isCrawling(sender: CheckedNode, receiver: CheckedNode): boolean
+}
+
 /** The warnings that a node may emit while it has peers. Any other warning is valid only for a node without peers. */
 const WARNINGS_WITH_PEERS: readonly string[] = ['outsider', 'contact-stuck']
 
@@ -46,6 +51,7 @@ export class SessionChecks {
   readonly #clock: { readonly now: number }
   readonly #nodes: CheckedNodes
   readonly #troubles: Troubles
+  readonly #messages: Traffic
   readonly #conditions: Conditions
   readonly #report: Report
 
@@ -54,6 +60,7 @@ export class SessionChecks {
       readonly clock: { readonly now: number }
       readonly nodes: CheckedNodes
       readonly troubles: Troubles
+      readonly messages: Traffic
     },
     conditions: Conditions,
     report: Report,
@@ -61,6 +68,7 @@ export class SessionChecks {
     this.#clock = run.clock
     this.#nodes = run.nodes
     this.#troubles = run.troubles
+    this.#messages = run.messages
     this.#conditions = conditions
     this.#report = report
   }
@@ -150,6 +158,8 @@ export class SessionChecks {
     const isLate = this.#clock.now > peer.endedAt + NOTICED_MS + 3 * this.#conditions.travelMs
     if (cause === 'goodbye' && (peer.state === 'stopping' || !isLate)) return
     if (this.#isTroubled(node, peer, peer.stoppingAt - AFTERMATH_MS, 'start', 'stop')) return
+    // The goodbye waits behind earlier messages, and is dropped with them when `lingerMs` is over.
+    if (this.#messages.isCrawling(peer, node)) return
     this.#report('I17', { node, peer, expected: 'cause goodbye, soon after stop()', seen })
   }
 

@@ -245,4 +245,14 @@ export const SEEDS: readonly KeptSeed[] = [
     ms: 120_000,
     found: 'collector: it repeated records of a node that had crashed three times with one uuid',
   },
+  {
+    seed: 359_723_111_559,
+    workload: 'logs',
+    faults: 'swarm',
+    fidelity: 'wire',
+    nodes: 6,
+    ms: 120_000,
+    wifi: { standard: 'g', basicRateMbps: 24, broadcastLoss: 0.05 },
+    found: 'judge: it expected a goodbye that waited behind a large message on a slow connection',
+  },
 ]
