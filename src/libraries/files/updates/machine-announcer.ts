@@ -102,11 +102,13 @@ export class MachineAnnouncer {
       // Fall back to zero sizes if the manifest is missing, so that the version is still announced and can be replaced.
       const none = { files: 0, bytes: 0, pieces: 0 }
       const plain = version.plainId === undefined ? undefined : { id: version.plainId, ...none }
+      // An installed version has no stage, because the other machines may never have run it.
+      const hasStage = version !== state.offered && !version.isLocal
       return {
         ...(this.#sizes.get(id) ?? { id, ...none, plain }),
         at: version.at,
         proof: version.signed ?? version.proof,
-        stage: version === state.offered ? undefined : (version.release?.stage ?? 'open'),
+        stage: hasStage ? (version.release?.stage ?? 'open') : undefined,
       }
     }
     const stop = stopOf(state, hub.lyre.name)

@@ -61,6 +61,15 @@ t.test('a failed deploy returns to the installed version, and so does --back', a
   t.equal(site.read('a'), 'local')
 })
 
+t.test('a rollback does not spread what was installed on one of the machines', async (t) => {
+  const site = await createSite(['a', 'b'])
+  await site.deploy('good')
+  await install(site, 'b', 'experiment')
+  await site.deploy('bad')
+  await site.deploy(undefined)
+  t.same(site.texts(), ['good', 'good'])
+})
+
 t.test('a fetcher that only serves its version keeps the installation out', async (t) => {
   const site = await createSite(['a'])
   await install(site, 'a', 'local')
