@@ -84,6 +84,11 @@ export function isIndentedCommand(line: string): boolean {
   return /^\s+\//.test(line) && parseCommand(line.trimStart()).names.length > 0
 }
 
+/** Whether a text has several lines and does not begin like a command or its escape. Pasted code often begins with slashes. */
+export function isBlockOfText(text: string): boolean {
+  return /^\/.*\n\s*\S/s.test(text) && !/^\/\/?[a-z]+\s/i.test(text)
+}
+
 /** A peer and its name on the screen. */
 export interface Addressee {
   readonly peer: Peer

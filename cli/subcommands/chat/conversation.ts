@@ -36,6 +36,7 @@ import {
   type CommandName,
   completeLine,
   HELP,
+  isBlockOfText,
   isIndentedCommand,
   parseCommand,
 } from './commands.ts'
@@ -354,7 +355,8 @@ export class Conversation {
           'nothing is sent: remove the space before the command, or begin with //',
         )
       }
-      if (line.startsWith('//')) this.#sendLine(line.slice(1))
+      if (isBlockOfText(line)) this.#sendLine(line)
+      else if (line.startsWith('//')) this.#sendLine(line.slice(1))
       else if (line.startsWith('/')) this.#command(line)
       else if (line.trim() !== '' && !this.#received.answer(line)) this.#sendLine(line)
     } catch (error) {

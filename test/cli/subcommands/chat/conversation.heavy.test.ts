@@ -412,6 +412,16 @@ t.test('/reply answers the last whisper, and the longest name wins', async (t) =
   t.equal(text((await bob.next('shout')).content), '/slash')
 })
 
+t.test('a pasted block keeps its first slashes, unless it begins like a command', async (t) => {
+  const { type, shows, bob } = await startPair(t)
+  type('/mgs bob a\nsecret')
+  await shows('there is no command /mgs')
+  for (const block of ['// meet.mjs\nmeet()', '/** doc */\nlet x', '/home/ada\nis full']) {
+    type(block)
+    t.equal(text((await bob.next('shout')).content), block)
+  }
+})
+
 t.test('a program gets events as JSON, and answers as notices', async (t) => {
   const { type, lines, end, exited, bob } = await startPair(t, { json: true })
   bob.lyre.shout('CHAT', 'hi')
