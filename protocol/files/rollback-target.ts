@@ -21,9 +21,12 @@ export function rollbackOf(
       [current ?? [], offered ?? [], stop ?? []].flat(),
     ),
   )
-  const kept = machines
-    .flatMap(({ current, previous }) => [current ?? [], previous ?? []].flat())
-    .filter(({ id }) => id !== latest?.id)
+  const all = machines.flatMap(({ current, previous }) => [current ?? [], previous ?? []].flat())
+  const latestFiles = all.filter(({ id }) => id === latest?.id).map(filesOf)
+  // A machine that was installed with the files of the latest version has them under another id, because their dates differ.
+  const isCopy = (version: KeptVersion): boolean =>
+    version.stage === undefined && latestFiles.includes(filesOf(version))
+  const kept = all.filter((version) => version.id !== latest?.id && !isCopy(version))
   const stages = [
     ...kept,
     ...offers.map(({ id, release }) => ({ id, stage: release?.stage ?? 'open' })),
@@ -38,6 +41,11 @@ export function rollbackOf(
     .sort((one, other) => countOf(other) - countOf(one) || one.at - other.at)
   const chosen = latestOf(kept.filter(hasSpread)) ?? guesses[0]
   return kept.find(({ id, files }) => id === chosen?.id && files > 0)
+}
+
+/** Identifies the names and contents of a version's files, without their dates and modes. */
+function filesOf({ id, plain }: KeptVersion): string {
+  return plain?.id ?? id
 }
 
 /** The item with the highest `at`. */

@@ -34,3 +34,16 @@ t.test('without stages, the offers decide, and then the number of machines', asy
   t.equal(choose(['3 2', '3 2', '3 1']), '2')
   t.equal(choose(['3 2', '3 1']), '1')
 })
+
+t.test(
+  'it is no installed copy of the latest, although other dates give that another id',
+  async (t) => {
+    const keptOf = (id, files, at, stage) => ({ id, plain: { id: files }, at, files: 1, stage })
+    const current = keptOf('deployed', 'new', 5, 'open')
+    const first = { current, previous: keptOf('first', 'old', 1) }
+    const later = { current, previous: keptOf('copy', 'new', 1) }
+    t.equal(rollbackOf([later, later, first], [])?.id, 'first')
+    const otherModes = { current, previous: keptOf('before', 'new', 4, 'open') }
+    t.equal(rollbackOf([otherModes, first], [])?.id, 'before')
+  },
+)
