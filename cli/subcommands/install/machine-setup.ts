@@ -66,7 +66,13 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   checkPrograms(folder, entries, settings)
   for (const warning of networkWarnings(setup, settings)) warn(warning)
   const canLook = findings.isBooted && membership.key !== undefined && !flags.dryRun
-  if (canLook && group !== findings.settings.group) await lookAtFleet(setup, group)
+  const { group: former } = findings.settings
+  if (canLook && group !== former) await lookAtFleet(setup, group)
+  if (former !== undefined && group !== former) {
+    warn(
+      `it leaves the group ${former}, and this replaces its ${app}: to run both, rename one folder and install each`,
+    )
+  }
   const sizes = entries.flatMap((entry) => (entry.kind === 'file' ? entry.bytes : []))
   const size = `${pluralize(sizes.length, 'file')}, ${formatSize(sizes.reduce((sum, bytes) => sum + bytes, 0))}`
   const step = async (

@@ -134,6 +134,9 @@ t.test('two commands give sealed machines that take updates', NEEDS_MOUNTS, asyn
     errors: /app.service does not keep running.*Error: no sensor/s,
   })
 
+  t.match(await lyre('install second --app app --group SHOP --dry-run'), {
+    errors: /leaves the group FLEET, and this replaces its app/,
+  })
   t.match(await lyre('install second --app app --remove'), { code: 0 })
   t.same(fs.readdirSync(`${second}/etc/systemd/system`), ['multi-user.target.wants'])
   t.ok(fs.existsSync(`${second}/var/lib/private/app/lyre-identity.json`), 'the state stays')
