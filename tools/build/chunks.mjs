@@ -22,6 +22,7 @@ const ON_DEMAND = {
   discovery: [
     'src/node/discovery/gossip.ts',
     'src/node/discovery/mdns.ts',
+    'src/node/discovery/scan.ts',
     'src/node/discovery/seeds.ts',
   ],
   devices: [

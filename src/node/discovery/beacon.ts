@@ -12,7 +12,7 @@ import {
   encodeBeacon,
   isBeaconOf,
 } from '../../../protocol/discovery/beacon.ts'
-import { isScanPort } from '../../../protocol/discovery/scan.ts'
+import { isScanPort } from '../../../protocol/discovery/scan-ranges.ts'
 import { PortSharers } from '../../../protocol/discovery/shared-beacon-port.ts'
 import { NetworkError } from '../../errors.ts'
 import type {

@@ -3,19 +3,15 @@
 
 import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import {
-  isScannable,
-  SCAN_BITS_MIN,
-  SCAN_PORTS,
-  Scan,
-  type ScanProgress,
-} from '../../../protocol/discovery/scan.ts'
+import { Scan, type ScanProgress } from '../../../protocol/discovery/scan.ts'
+import { SCAN_BITS_MIN, SCAN_PORTS } from '../../../protocol/discovery/scan-ranges.ts'
 import { NetworkError, UsageError } from '../../errors.ts'
 import type { Address, DatagramSocket, Host } from '../../host/host.ts'
 import type { ChosenInterface, Place, Whereabouts } from '../lifecycle/node-addresses.ts'
 import type { PeerChange } from '../lifecycle/node-part.ts'
 import type { Discovery } from './discovery.ts'
 import { isFallback, isSame, networkOf, prefixOf } from './interfaces.ts'
+import { isTooLarge, SCAN_REMEDY } from './scan-limit.ts'
 
 /** The scan of one subnet. */
 export interface ScanDiagnostics extends ScanProgress {
@@ -187,15 +183,6 @@ export class ScanDiscovery implements Discovery {
     // The node may have stopped meanwhile.
     if (!this.#scans.includes(entry)) await close([entry])
   }
-}
-
-/** What to do about a subnet that is too large. */
-export const SCAN_REMEDY =
-  'leave out scan (--scan), and name a node (seeds, --connect) or a gossip hub (gossipConnect, --gossip-connect)'
-
-/** Whether a scan refuses the subnet of an interface. */
-export function isTooLarge(chosen: ChosenInterface): boolean {
-  return !isScannable(chosen.address, prefixOf(chosen))
 }
 
 function refusalOf(chosen: ChosenInterface): string {

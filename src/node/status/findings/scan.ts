@@ -1,6 +1,6 @@
 // Findings about the option `scan`.
 
-import { isTooLarge, SCAN_REMEDY } from '../../discovery/scan.ts'
+import { isTooLarge, SCAN_REMEDY } from '../../discovery/scan-limit.ts'
 import type { ChosenInterface } from '../../lifecycle/node-addresses.ts'
 import type { Finding } from '../../reporting/finding.ts'
 import type { Evidence } from './evidence.ts'
