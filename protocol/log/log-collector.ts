@@ -196,6 +196,8 @@ interface Destination {
 interface Held extends Heaped {
   /** Undefined once it was returned. */
   event: CollectedEvent | undefined
+  /** The steps of our wall clock before it arrived. Times from before and after a step cannot be compared. */
+  readonly jumpCount: number
   readonly timeMs: number
   readonly order: number
   readonly dueAt: number
@@ -231,8 +233,8 @@ export class LogCollector {
   readonly #uuids: RecentMap<string, Uuid>
   /** Our wall clock minus our monotonic one. */
   #skewMs: number | undefined
-  /** The sum of all steps of our wall clock. It is subtracted from sort keys, so that held events keep their order across a step. */
-  #jumpedMs = 0
+  /** How often our wall clock was stepped. */
+  #jumpCount = 0
   readonly #held = new Heap<Held>(isBefore)
   /** The events of `#held` in arrival order. May still contain events that were already returned. */
   #arrivals = new Queue<Held>()
@@ -417,7 +419,7 @@ export class LogCollector {
     const jumpMs = Math.round(timeMs - now - (this.#skewMs ?? timeMs - now))
     this.#skewMs = timeMs - now
     if (Math.abs(jumpMs) < JUMP_MS) return
-    this.#jumpedMs += jumpMs
+    this.#jumpCount++
     for (const { clock, runs } of this.#nodes.values()) {
       clock.shift(jumpMs)
       for (const { levels } of runs)
@@ -603,8 +605,9 @@ export class LogCollector {
   #hold(event: CollectedEvent, now: number): void {
     const dueAt = now + this.#options.holdMs
     const weight = event.type === 'record' ? Math.ceil(heapBytesOf(event.record) / RECORD_BYTES) : 1
-    const timeMs = event.timeMs - this.#jumpedMs
-    const held = { event, timeMs, order: this.#order++, dueAt, weight, place: -1 }
+    const { timeMs } = event
+    const jumpCount = this.#jumpCount
+    const held = { event, jumpCount, timeMs, order: this.#order++, dueAt, weight, place: -1 }
     this.#heldWeight += weight
     this.#held.push(held)
     this.#arrivals.push(held)
@@ -660,7 +663,7 @@ function hear(from: Connection, now: number): void {
 }
 
 function isBefore(one: Held, other: Held): boolean {
-  const lead = one.timeMs - other.timeMs
+  const lead = one.jumpCount - other.jumpCount || one.timeMs - other.timeMs
   return lead === 0 ? one.order < other.order : lead < 0
 }
 

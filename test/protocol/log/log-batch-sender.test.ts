@@ -322,6 +322,18 @@ t.test('a record has its true time, whichever clock is set (log.md 6.11, 7.6)', 
   }
 })
 
+t.test('records that wait while the clock is set keep their order (log.md 6.11)', async (t) => {
+  const world = create()
+  world.subscription()
+  for (const todayMs of [0, TODAY]) {
+    world.now += 1_000
+    world.todayMs = todayMs
+    world.log(ERROR, `at ${todayMs}`)
+    world.take({ ...world.poll()[0], timeMs: TODAY + world.now })
+  }
+  t.has(world.events(), [{ record: { sequence: 1 } }, { record: { sequence: 2 } }])
+})
+
 t.test('a collector whose clock was never set takes that of the node (log.md 7.6)', async (t) => {
   const world = create()
   world.log(ERROR, 'now')
