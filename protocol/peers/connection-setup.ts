@@ -90,7 +90,8 @@ export function handleReached(
   if (wasSilent) reconnectSilent(core)
   core.count('continued')
   core.trace({ type: 'returned', uuid: peer.uuid, endpoint: peer.endpoint })
-  if (!core.jams.repeats(peer)) peer.backoff.handleResumed()
+  // A peer that has not entered may refuse each such connection, because it still has our former session.
+  if (peer.present && !core.jams.repeats(peer)) peer.backoff.handleResumed()
   core.change(peer, 'greet')
   write(core, peer)
 }
