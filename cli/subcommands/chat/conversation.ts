@@ -50,7 +50,7 @@ import { maySpeak } from './rights.ts'
 import { SentFiles } from './sent-files.ts'
 import { ChatStatus } from './status.ts'
 import { Transcript } from './transcript.ts'
-import { isPath, unquote } from './typed-paths.ts'
+import { isPath, isPlainWord, splitPaths, unquote } from './typed-paths.ts'
 import { Whispers } from './whispers.ts'
 
 /** How many lines /history shows by default. */
@@ -594,6 +594,12 @@ export class Conversation {
       const found = findPerson(this.#context, rest, '/send NAME FILE')
       this.#sendTo(found?.peer, found?.text ?? '')
       return
+    }
+    // A file for a person who has left must not reach the room because a folder has their name.
+    const [first = '', second] = splitPaths(rest)
+    if (second !== undefined && isPlainWord(first)) {
+      const name = sanitize(first)
+      throw new UsageError(`${name} is not here. If it is a file or a folder, type ./${name}`)
     }
     this.#inRoom((room) => {
       if (isPrivateRoom(room)) this.#sendTo(this.#whispers.partnerIn(room), rest)

@@ -83,7 +83,15 @@ export class RoomOffers {
 
   /** The latest version of each offer that can still be fetched. */
   list(): Offer[] {
-    const latest = new Set(listOffers(this.#lyre).map(keyOf))
+    const listed = listOffers(this.#lyre)
+    // After /nick, the sender offers the same version under its new name, which calls no handler.
+    for (const offer of listed) {
+      const alike = [...this.#offers].filter(
+        (one) => one.group === offer.group && one.id === offer.id,
+      )
+      if (alike.length > 0 && alike.every(({ from }) => from !== offer.from)) this.#add(offer)
+    }
+    const latest = new Set(listed.map(keyOf))
     const shown = [...this.#offers].filter(
       (offer) => latest.has(keyOf(offer)) && this.#isShown(offer),
     )

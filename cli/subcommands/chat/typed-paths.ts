@@ -42,6 +42,11 @@ export function splitPaths(typed: string): string[] {
   return words.length > 1 && !exists(typed) && words.every(exists) ? words : [typed]
 }
 
+/** Whether nothing marks a word as a path, such as a slash, a dot, a wildcard or quotes. */
+export function isPlainWord(word: string): boolean {
+  return !/[/\\.~*?'"]/.test(word)
+}
+
 /** Whether the first word looks like a file name such as `plan.pdf`, and the whole text is not an existing folder. */
 export function isFileName(typed: string): boolean {
   return /^[^/\\]+\.[a-z]\w*(\s|$)/i.test(unquote(typed)) && !isPath(`${unquote(typed)}/`)

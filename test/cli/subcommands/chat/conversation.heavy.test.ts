@@ -105,6 +105,7 @@ t.test('commands answer in the words of a chat', async (t) => {
     ['/topic', 'CHAT has no topic'],
     [`/topic ${'x'.repeat(401)}`, 'a topic can have 400 characters, not 401'],
     ['/send bob README.md', 'bob cannot get private files'],
+    ['/send docs README.md', 'docs is not here. If it is a file or a folder, type ./docs'],
     ['/join chat', 'CHAT is a different room (others there: 1)'],
     ['/part', 'you are back in CHAT'],
     [' /msg bob secret', 'nothing is sent: remove the space'],
@@ -192,6 +193,23 @@ t.test('the sender of a file to one person learns why it was not saved', async (
   bob.type('y')
   await ada.shows('bob has not got a: other files are in the way')
   t.equal(readFileSync(`${folder}/bob/a`, 'utf8'), 'mine')
+})
+
+t.test('people in the room can get an offer after its sender has taken a new name', async (t) => {
+  const folder = t.testdir({ a: 'x', b: 'y' })
+  const ada = await startChat(t, { node: { state: `${folder}/ada` } })
+  const bob = await startChat(t, { name: 'bob', beaconPort: ada.beaconPort })
+  await Promise.all([bob.shows('ada joins CHAT'), ada.shows('bob joins CHAT')])
+  ada.type(`/send ${folder}/a`)
+  await bob.shows('offers a')
+  ada.type('/nick eva')
+  await ada.shows('again, as it is now')
+  await bob.shows('eva')
+  ada.type(`/send ${folder}/b`)
+  await bob.shows('offers b')
+  bob.type(`/get ${folder}/in`)
+  await bob.shows('y or n')
+  t.match(bob.lines.items.join('\n'), 'a: 1 byte, from eva')
 })
 
 t.test('other people see a new name as the same person', async (t) => {
