@@ -46,6 +46,8 @@ const SHORT: ReadonlyMap<string, CommandName> = new Map([
   ['wh', 'whisper'],
   ['msg', 'whisper'],
 ])
+/** The commands whose text is meant for one person. */
+export const PRIVATE_COMMANDS: readonly CommandName[] = ['whisper', 'reply', 'query']
 const USAGE_WIDTH = 20
 
 /** The answer to /help. */
@@ -79,9 +81,11 @@ export function parseCommand(line: string): {
   }
 }
 
-/** Whether a line is a command with leading whitespace. */
-export function isIndentedCommand(line: string): boolean {
-  return /^\s+\//.test(line) && parseCommand(line.trimStart()).names.length > 0
+/** Whether a line is one of these commands with leading whitespace. */
+export function isIndentedCommand(line: string, among: readonly CommandName[] = NAMES): boolean {
+  return (
+    /^\s+\//.test(line) && parseCommand(line.trimStart()).names.some((name) => among.includes(name))
+  )
 }
 
 /** Whether a text has several lines and does not begin like a command or its escape. Pasted code often begins with slashes. */

@@ -38,6 +38,7 @@ import {
   HELP,
   isBlockOfText,
   isIndentedCommand,
+  PRIVATE_COMMANDS,
   parseCommand,
 } from './commands.ts'
 import { Deliveries } from './delivery-tracker.ts'
@@ -50,7 +51,7 @@ import { maySpeak } from './rights.ts'
 import { SentFiles } from './sent-files.ts'
 import { ChatStatus } from './status.ts'
 import { Transcript } from './transcript.ts'
-import { isPath, isPlainWord, splitPaths, unquote } from './typed-paths.ts'
+import { couldBeName, isPath, splitPaths, unquote } from './typed-paths.ts'
 import { Whispers } from './whispers.ts'
 
 /** How many lines /history shows by default. */
@@ -349,8 +350,8 @@ export class Conversation {
 
   handleLine(line: string): void {
     try {
-      // Do not send an indented command to the room: it could be a /msg with a secret.
-      if (this.#options.interactive && isIndentedCommand(line)) {
+      // Do not send an indented command to the room: it could be a /msg with a secret. A script may pass on any other text.
+      if (isIndentedCommand(line, this.#options.interactive ? undefined : PRIVATE_COMMANDS)) {
         throw new UsageError(
           'nothing is sent: remove the space before the command, or begin with //',
         )
@@ -597,7 +598,7 @@ export class Conversation {
     }
     // A file for a person who has left must not reach the room because a folder has their name.
     const [first = '', second] = splitPaths(rest)
-    if (second !== undefined && isPlainWord(first)) {
+    if (second !== undefined && couldBeName(first)) {
       const name = sanitize(first)
       throw new UsageError(`${name} is not here. If it is a file or a folder, type ./${name}`)
     }

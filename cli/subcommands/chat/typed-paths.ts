@@ -42,9 +42,10 @@ export function splitPaths(typed: string): string[] {
   return words.length > 1 && !exists(typed) && words.every(exists) ? words : [typed]
 }
 
-/** Whether nothing marks a word as a path, such as a slash, a dot, a wildcard or quotes. */
-export function isPlainWord(word: string): boolean {
-  return !/[/\\.~*?'"]/.test(word)
+/** Whether an existing path could also be a person's name: a plain word or a folder that does not begin like a path. */
+export function couldBeName(word: string): boolean {
+  if (/^([/\\.~'"]|[a-z]:)/i.test(word)) return false
+  return !/[/\\.*?]/.test(word) || isPath(`${word}/`)
 }
 
 /** Whether the first word looks like a file name such as `plan.pdf`, and the whole text is not an existing folder. */

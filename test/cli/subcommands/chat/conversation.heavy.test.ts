@@ -106,6 +106,7 @@ t.test('commands answer in the words of a chat', async (t) => {
     [`/topic ${'x'.repeat(401)}`, 'a topic can have 400 characters, not 401'],
     ['/send bob README.md', 'bob cannot get private files'],
     ['/send docs README.md', 'docs is not here. If it is a file or a folder, type ./docs'],
+    ['/send docs/guide README.md', 'docs/guide is not here'],
     ['/join chat', 'CHAT is a different room (others there: 1)'],
     ['/part', 'you are back in CHAT'],
     [' /msg bob secret', 'nothing is sent: remove the space'],
@@ -227,6 +228,14 @@ t.test('other people see a new name as the same person', async (t) => {
   t.notMatch(ada.lines.items.join('\n'), /carol exits|you have left/)
   ada.end()
   await carol.shows('eva leaves CHAT')
+})
+
+t.test('an indented whisper of a script stays out of the room, unlike other text', async (t) => {
+  const { type, shows, bob } = await startPair(t, { interactive: false })
+  await type('  /msg bob secret')
+  await shows('nothing is sent')
+  await type('  /help is a command')
+  t.equal(text((await bob.next('shout')).content), '  /help is a command')
 })
 
 t.test('a program learns that no peer received its message', async (t) => {
