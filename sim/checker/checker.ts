@@ -76,7 +76,7 @@ export class Checker {
     this.#messages = messages
     this.#limits = limits
     this.#problems = problems
-    this.#logs = new LogChecks(simulation, nodes, report)
+    this.#logs = new LogChecks(simulation, nodes, conditions, report)
     this.#synced = new SyncedChecks(run, conditions, report)
     simulation.observe(this.#journal)
     if (trace !== undefined) simulation.observe(new MessageTracer(this.#journal))

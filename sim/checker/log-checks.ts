@@ -5,6 +5,7 @@ import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { LogLine } from '../../src/node/log/lines.ts'
 import type { CheckedNode, CheckedNodes } from './checked-nodes.ts'
 import type { Report } from './findings.ts'
+import type { Conditions } from './session-checks.ts'
 
 /** The field in which a workload stores the virtual time at which it logged a record. */
 export const LOGGED_AT = 'loggedAt'
@@ -27,6 +28,7 @@ interface Run {
 export class LogChecks {
   readonly #clock: { readonly now: number }
   readonly #nodes: CheckedNodes
+  readonly #conditions: Conditions
   readonly #report: Report
   readonly #runs = new Map<Uuid, Run[]>()
   /** How many records each node had made at the calm. */
@@ -34,9 +36,15 @@ export class LogChecks {
   /** The wall clock of the collector minus the virtual time, now and before it was last set. */
   #offsets: readonly number[] = []
 
-  constructor(clock: { readonly now: number }, nodes: CheckedNodes, report: Report) {
+  constructor(
+    clock: { readonly now: number },
+    nodes: CheckedNodes,
+    conditions: Conditions,
+    report: Report,
+  ) {
     this.#clock = clock
     this.#nodes = nodes
+    this.#conditions = conditions
     this.#report = report
   }
 
@@ -82,7 +90,7 @@ export class LogChecks {
     }
     const at = line.event === 'record' ? line.record.fields?.[LOGGED_AT] : undefined
     if (node?.isAwake && typeof at === 'number' && at > node.startedAt)
-      this.#checkTime(node, line.time - at)
+      this.#checkTime(node, line.time - at, this.#clock.now - at)
   }
 
   checkCalm(): void {
@@ -106,9 +114,11 @@ export class LogChecks {
     }
   }
 
-  #checkTime(node: CheckedNode, offsetMs: number): void {
+  #checkTime(node: CheckedNode, offsetMs: number, ageMs: number): void {
+    // Over a slow connection, the wait can take any time, but a record is never dated after its arrival (log.md 6.7).
+    const lateMs = Math.max(LATE_MS_MAX, this.#conditions.isSlow ? ageMs : 0)
     const errors = this.#offsets.map((ms) => Math.round(offsetMs - ms))
-    if (errors.some((ms) => ms >= -EARLY_MS_MAX && ms <= LATE_MS_MAX)) return
+    if (errors.some((ms) => ms >= -EARLY_MS_MAX && ms <= lateMs)) return
     this.#report('I24', { node, expected: 'a record at its time', seen: `${errors[0]} ms later` })
   }
 }

@@ -275,4 +275,13 @@ export const SEEDS: readonly KeptSeed[] = [
     wifi: { standard: 'n', basicRateMbps: 6, broadcastLoss: 0.1 },
     found: 'collector: it swapped two records of a node when its own clock was set forward',
   },
+  {
+    seed: 359_724_260_910,
+    workload: 'logs',
+    faults: 'swarm',
+    fidelity: 'wire',
+    nodes: 6,
+    ms: 120_000,
+    found: 'judge: it allowed the first batch of a session only a minute on a slow connection',
+  },
 ]
