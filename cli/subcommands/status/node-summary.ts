@@ -2,6 +2,7 @@
 
 import type { Device, Lyre, Peer, PeerStatus, Problem, Synced } from '../../../src/index.ts'
 import { type SharedCause, sharedCausesOf } from '../../../src/index.ts'
+import { pluralize } from '../../shared/event-formatter.ts'
 import { matchesPeer } from '../../shared/peer-flags.ts'
 import { compareTexts, sorted } from '../../shared/sort-order.ts'
 import { isNameless, isTab, isVisitor } from '../../shared/visitor-headers.ts'
@@ -157,8 +158,11 @@ function doubtsOf(
   // Also compare peer counts, because member lists are not sent by older versions, and do not apply to nodes behind a gateway.
   const widest = all.reduce((one, other) => (other.peerCount > one.peerCount ? other : one))
   const moreCount = widest.peerCount + 1 - all.length
-  if (moreCount > unmet.length + absent.length)
-    doubts.push(`${widest.peer.name} sees ${moreCount} more ${moreCount === 1 ? 'node' : 'nodes'}`)
+  if (moreCount > unmet.length + absent.length) {
+    doubts.push(
+      `${widest.peer.name} sees ${pluralize(moreCount, 'more node')}, perhaps on its own machine with interface: '127.0.0.1'`,
+    )
+  }
   return doubts
 }
 

@@ -103,7 +103,10 @@ t.test('it says if a peer counts nodes that no member list has brought', async (
   const own = { problems: () => [], diagnostics: () => ({ peers: [] }) }
   const peer = { name: 'pump', uuid: 'a'.repeat(32), state: 'entered', headers: {} }
   const status = { peer, state: 'known', problems: [], omittedCount: 0, peerCount: 1 }
-  t.has(surveyOf(own, [status], []), { isWell: false, doubts: ['pump sees 1 more node'] })
+  t.match(surveyOf(own, [status], []), {
+    isWell: false,
+    doubts: [/^pump sees 1 more node, perhaps .* interface: '127.0.0.1'/],
+  })
 })
 
 t.test('it names a node that has died before it could meet it', async (t) => {
