@@ -5,6 +5,7 @@ import { homedir } from 'node:os'
 import { resolve } from 'node:path'
 import { UsageError } from '../../../src/index.ts'
 import { hasMatch } from '../../shared/wildcards.ts'
+import { sanitize } from '../../terminal/control-characters.ts'
 
 /** How a terminal writes an apostrophe between single quotes. */
 const APOSTROPHE = "'\\''"
@@ -35,14 +36,21 @@ export function isPath(typed: string): boolean {
   return existsSync(expand(typed) || '.')
 }
 
-/** Splits a text into several paths, but only if each of them exists, because a single name can have spaces too. */
+/**
+ * Splits a text into several paths, but only if they exist, because a single name can have spaces too.
+ * @throws UsageError if only some of them exist.
+ */
 export function splitPaths(typed: string): string[] {
   const words = typed.match(WORD) ?? []
   const exists = (path: string): boolean => hasMatch(expand(path))
-  return words.length > 1 && !exists(typed) && words.every(exists) ? words : [typed]
+  if (words.length < 2 || exists(typed) || !words.some(exists)) return [typed]
+  const absent = words.find((word) => !exists(word))
+  if (absent === undefined) return words
+  const hint = couldBeName(absent) ? '. For /send NAME FILE, /who lists the names' : ''
+  throw new UsageError(`nothing is sent, because there is no file ${sanitize(absent)}${hint}`)
 }
 
-/** Whether an existing path could also be a person's name: a plain word or a folder that does not begin like a path. */
+/** Whether a path could also be a person's name: a plain word or a folder that does not begin like a path. */
 export function couldBeName(word: string): boolean {
   if (/^([/\\.~'"]|[a-z]:)/i.test(word)) return false
   return !/[/\\.*?]/.test(word) || isPath(`${word}/`)

@@ -106,6 +106,7 @@ t.test('commands answer in the words of a chat', async (t) => {
     [`/topic ${'x'.repeat(401)}`, 'a topic can have 400 characters, not 401'],
     ['/send bob README.md', 'bob cannot get private files'],
     ['/send docs README.md', 'docs is not here. If it is a file or a folder, type ./docs'],
+    ['/send robb README.md', 'there is no file robb. For /send NAME FILE, /who lists the names'],
     ['/send docs/guide README.md', 'docs/guide is not here'],
     ['/join chat', 'CHAT is a different room (others there: 1)'],
     ['/part', 'you are back in CHAT'],

@@ -62,8 +62,7 @@ t.test('several typed or dragged files are each offered, if all of them exist', 
   const folder = t.testdir({ a: '1', b: '2', 'c d': '3', "ada's": '4', 'e.txt': '5' })
   const [ada] = await createChats(t)
   const at = (name: string) => join(folder, name)
-  ada.sent.toRoom('CHAT', `"${at('a')}" "${at('typo')}"`)
-  await ada.shows('no such file')
+  t.throws(() => ada.sent.toRoom('CHAT', `"${at('a')}" "${at('typo')}"`), /no file "[^"]*typo"$/)
   const dragged = `'${at('c d')}' '${at("ada'\\''s")}' `
   ada.sent.toRoom('CHAT', IS_WINDOWS ? `"${at('c d')}" "${at("ada's")}"` : dragged)
   ada.sent.toRoom('CHAT', `${at('b').replaceAll(' ', '\\ ')} "${at('*.txt')}"`)
@@ -71,7 +70,7 @@ t.test('several typed or dragged files are each offered, if all of them exist', 
   // The files are read at the same time, so their offers come in any order.
   for (const _ of names) await ada.shows('/me offers')
   t.same(
-    ada.lines.slice(1).sort(),
+    ada.lines.toSorted(),
     names.map((name) => `CHAT: /me offers ${name}, 1 byte; /get saves it`),
   )
 })
