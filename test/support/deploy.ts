@@ -10,6 +10,7 @@ export async function createSite(names, { seed = 1 } = {}) {
   let count = 0
   const site = {
     simulation,
+    networkKey,
     /** `NAME text` for each trial. */
     tried: [],
     nodes: {},

@@ -1,8 +1,10 @@
 // Prints the output of `lyre deploy`: its version, and the progress of the machines.
 
 import type { JsonLine } from '../../../json/event-lines.ts'
+import type { Peer } from '../../../src/index.ts'
 import type { Rollout, RolloutMachine } from '../../../src/libraries/files/index.ts'
 import { pluralize } from '../../shared/event-formatter.ts'
+import { vanishedBeside } from '../../shared/program-nodes.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { formatSize, ProgressBar } from '../../terminal/transfer-progress.ts'
@@ -15,6 +17,8 @@ export class RolloutReport {
   readonly #progress: ProgressBar
   readonly #volatile: VolatileMachines
   #last: Rollout | undefined
+  /** The peers from before the first machine had its turn. */
+  #peersBefore: readonly Peer[] = []
   /** The last printed state of each machine, by uuid. */
   #reported = new Map<string, string>()
 
@@ -38,6 +42,7 @@ export class RolloutReport {
     const { id, name, files, bytes, data, stage, machines } = rollout
     this.#progress.clear()
     if (this.#last === undefined) {
+      this.#peersBefore = this.#visit.lyre.peers()
       print(
         `version ${shortOf(id)} of ${sanitize(name)}: ${pluralize(files, 'file')}, ${formatSize(bytes)}`,
       )
@@ -76,6 +81,7 @@ export class RolloutReport {
         `the version had no probation on ${namesOf(unchecked)}: add --check COMMAND to lyre fetch there`,
       )
     }
+    this.#warnOfVanished(machines)
     for (const [text, names] of this.#volatile.among(machines)) {
       warn(`on ${listOf(names)}, ${sanitize(text)} there`)
       printJson({ event: 'warning', time: Date.now(), code: 'disk-volatile', text, names })
@@ -99,6 +105,20 @@ export class RolloutReport {
       this.#visit.warn(
         'no further machine gets this version: deploy again, or roll back with --back',
       )
+  }
+
+  /** A check may pass although the program hangs. Without a check, nothing has waited for the program's start. */
+  #warnOfVanished(machines: readonly RolloutMachine[]): void {
+    const { lyre, warn } = this.#visit
+    const now = lyre.peers()
+    const vanished = machines
+      .filter(({ state, isHere, hasCheck }) => state === 'done' && isHere && hasCheck)
+      .flatMap(({ peer }) => vanishedBeside(peer, this.#peersBefore, now))
+    const names = [...new Set(vanished.map(({ name }) => name))]
+    if (names.length === 0) return
+    warn(
+      `${listOf(names)} ${names.length === 1 ? 'has' : 'have'} not come back after the update: if the program hangs, roll back with --back`,
+    )
   }
 
   #printOpening({ machines, missing }: Rollout): void {
