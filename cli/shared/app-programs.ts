@@ -8,6 +8,7 @@ const MAIN_FILES = ['main', 'index'].flatMap((name) =>
 )
 const SCRIPT = /\.[cm]?js$/
 const CREATES_NODE = /\bcreateLyre\(/
+const STARTS_NODE = /\bstartLyre\(/
 const KEY_OPTION = /\b(networkKey|deviceKey)\b/
 const LOOPBACK_OPTION = /\binterface: *['"]127\.0\.0\.1['"]/
 
@@ -26,6 +27,11 @@ export function guessPrograms(folder: string): string[] {
 /** The files that keep their node on its machine. The examples do that, and people install them as they are. */
 export function filesOnLoopback(folder: string, files: readonly string[]): string[] {
   return filesWhere(folder, files, (code) => LOOPBACK_OPTION.test(code))
+}
+
+/** The files that start a node themselves, and not in a module that they import. */
+export function filesWithNode(folder: string, files: readonly string[]): string[] {
+  return filesWhere(folder, files, (code) => STARTS_NODE.test(code))
 }
 
 /** Warns of each file that would ignore the key of its machine, because only startLyre() looks for one. */

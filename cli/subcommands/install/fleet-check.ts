@@ -1,6 +1,7 @@
 // Keeps a machine from joining the fleet of another project. Only the name of the folder and the group tell two applications apart.
 
 import { findOffers } from '../../../src/libraries/files/index.ts'
+import { describeMissing } from '../../shared/incomplete-results.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { isNameless } from '../../shared/visitor-headers.ts'
 import { listOf } from '../files/formatting.ts'
@@ -17,30 +18,36 @@ export interface Newcomer {
 
 /**
  * Looks at the group that a machine is about to join.
- * @returns a warning. @throws Error if a deploy would replace the installed version, unless the user has named the group.
+ * @returns warnings. @throws Error if a deploy would replace the installed version, unless the user has named the group.
  */
 export async function checkFleet(
   { lyre, signal }: Pick<Visit, 'lyre' | 'signal'>,
   { app, group, isGroupNamed, names }: Newcomer,
   timeoutMs: number,
-): Promise<string | undefined> {
+): Promise<string[]> {
   lyre.join(group)
   await lyre.start({ signal })
-  const { items } = await findOffers(lyre, { signal, timeoutMs })
-  const deployed = items.find((offer) => offer.group === group && offer.name === app)
+  const found = await findOffers(lyre, { signal, timeoutMs })
+  const deployed = found.items.find((offer) => offer.group === group && offer.name === app)
   if (deployed !== undefined) {
     const holders = listOf(deployed.peers.map(({ name }) => name))
     const fact = `the group ${group} has a deploy of ${app} (on ${holders}), which replaces this version`
-    if (isGroupNamed) return `${fact}: run lyre deploy to give all machines this one`
+    if (isGroupNamed) return [`${fact}: run lyre deploy to give all machines this one`]
     const advice = [
       `If this is the same application, add --group ${group}.`,
       'If it is another one, give it a group of its own with --group NAME.',
     ]
     throw new Error([`nothing is installed, because ${fact}`, ...advice].join('\n'))
   }
+  const doubts = found.isComplete
+    ? []
+    : [`no deploy of ${app} was found in the group ${group}, but ${describeMissing(found)}`]
   const others = lyre
     .peersInGroup(group)
     .flatMap((peer) => (names.has(peer.name) || isNameless(peer) ? [] : peer.name))
-  if (isGroupNamed || others.length === 0) return undefined
-  return `it shares the group ${group} with ${listOf(others)}, and a deploy reaches all that have a folder ${app}: if they run another application, install this one again with --group NAME`
+  if (isGroupNamed || others.length === 0) return doubts
+  return [
+    ...doubts,
+    `it shares the group ${group} with ${listOf(others)}, and a deploy reaches all that have a folder ${app}: if they run another application, install this one again with --group NAME`,
+  ]
 }

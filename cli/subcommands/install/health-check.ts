@@ -2,8 +2,17 @@
 
 import type { Peer, PeerStatus, Problem } from '../../../src/index.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
+import { addressOf, programsAt } from '../../shared/program-nodes.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { isNameless, isVisitor } from '../../shared/visitor-headers.ts'
+
+/** A machine that has just been installed. */
+export interface Installed {
+  readonly name: string
+  readonly addresses: readonly string[]
+  /** How many of its programs are known to start a node. */
+  readonly programCount: number
+}
 
 /** How the network sees a machine. */
 export interface Health {
@@ -27,12 +36,12 @@ const POLL_MS = 200
 /** Waits until the updater and all other nodes of a machine have answered, and have no problem. */
 export async function awaitHealth(
   { lyre, network, signal, pause }: Visit,
-  machine: { readonly name: string; readonly addresses: readonly string[] },
+  { name, addresses, programCount }: Installed,
   waitMs: number,
 ): Promise<Health> {
-  const { name, addresses } = machine
   const watch = lyre.watchStatus()
   const isThere = (peer: Peer): boolean => addresses.includes(addressOf(peer))
+  const lacksProgram = (): boolean => programsAt(lyre.peers(), addresses).length < programCount
   const check = (): Health => {
     const all = watch.list()
     const own = all.filter(({ peer }) => isThere(peer) && !(isVisitor(peer) && isNameless(peer)))
@@ -57,12 +66,19 @@ export async function awaitHealth(
     if (!own.some(({ peer }) => peer.name === name)) {
       faults.push(`this computer does not find ${name} in the network`, ...hintsOfSearch(lyre))
     }
-    return { faults, warnings: describe((problem) => !isFault(problem)) }
+    const warnings = describe((problem) => !isFault(problem))
+    // It is no fault, because a program may start its node only now and then.
+    if (lacksProgram()) {
+      warnings.push(
+        'a program runs, but this computer does not find its node: see in journalctl whether it hangs before startLyre()',
+      )
+    }
+    return { faults, warnings }
   }
   await lyre.start({ signal })
   const endAt = network.now + waitMs
   await lyre.synced({ signal, timeoutMs: waitMs })
-  while (check().faults.length > 0 && network.now < endAt) await pause(POLL_MS)
+  while ((check().faults.length > 0 || lacksProgram()) && network.now < endAt) await pause(POLL_MS)
   return check()
 }
 
@@ -75,8 +91,4 @@ export function describeSplit(
   if (new Set(known.map(({ version }) => version)).size < 2) return undefined
   const listed = known.map(({ peer, version }) => `${peer.name} ${version}`).sort()
   return `the machines run different versions (${listed.join(', ')}): send the same one to all with lyre deploy`
-}
-
-function addressOf({ endpoint }: Peer): string {
-  return endpoint.replace(/^tcp:\/\/\[?|(%.*)?\]?:\d+$/g, '')
 }

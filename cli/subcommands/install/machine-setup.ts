@@ -2,7 +2,12 @@
 
 import { listVersion, type Proof, signVersion } from '../../../src/libraries/files/index.ts'
 import { readSwitch, TEXT_OPTIONS } from '../../../src/node/flag-options.ts'
-import { filesOnLoopback, findMain, keylessWarnings } from '../../shared/app-programs.ts'
+import {
+  filesOnLoopback,
+  filesWithNode,
+  findMain,
+  keylessWarnings,
+} from '../../shared/app-programs.ts'
 import { pluralize } from '../../shared/event-formatter.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
@@ -15,8 +20,15 @@ import { checkFleet } from './fleet-check.ts'
 import { awaitHealth, describeSplit } from './health-check.ts'
 import type { Findings } from './machine/installer.ts'
 import { APPS, INSTALLATIONS, KEYS, NETWORK_KEY } from './machine/machine.ts'
-import { unitOf, updatesUnitOf } from './machine/systemd-units.ts'
-import { type Changes, commandOf, merge, type Settings, type Variable } from './settings.ts'
+import { stateOf, unitOf, updatesUnitOf } from './machine/systemd-units.ts'
+import {
+  type Changes,
+  commandOf,
+  merge,
+  type Program,
+  type Settings,
+  type Variable,
+} from './settings.ts'
 import type { Target } from './ssh.ts'
 
 /** The context for installing one machine. */
@@ -64,7 +76,9 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   names.add(name)
   const entries = await listVersion(folder, { exclude, signal })
   checkPrograms(folder, entries, settings)
+  refuseLoopback(folder, settings)
   for (const warning of networkWarnings(setup, settings)) warn(warning)
+  for (const warning of stateWarnings(app, findings.settings, settings)) warn(warning)
   const canLook = findings.isBooted && membership.key !== undefined && !flags.dryRun
   const { group: former } = findings.settings
   if (canLook && group !== former) await lookAtFleet(setup, group)
@@ -150,21 +164,42 @@ function changesOf(flags: InstallFlags): Changes {
   return { name: as, group, main, exclude, programs: program?.flat(), variables }
 }
 
+function filesOf(settings: Settings): string[] {
+  return settings.programs.flatMap((one) => commandOf(one, settings).slice(0, 1))
+}
+
+/** @throws Error if a program would be hidden from all other machines. */
+function refuseLoopback(folder: string, settings: Settings): void {
+  // The variable replaces the option of a program.
+  if (settings.variables.some(([name]) => name === 'LYRE_INTERFACE')) return
+  const [file] = filesOnLoopback(folder, filesOf(settings))
+  if (file === undefined) return
+  throw new Error(
+    `nothing is installed, because ${file} has interface: '127.0.0.1', so no other machine would see it\nRemove that option, or add --env LYRE_INTERFACE=wlan0.`,
+  )
+}
+
+/** Names the files that get another state folder, because their program has a new name. */
+function stateWarnings(app: string, saved: Changes, settings: Settings): string[] {
+  const former = merge(saved)
+  const onlyIn = (one: Settings, other: Settings): Program[] =>
+    one.programs.filter(({ name }) => !other.programs.some((program) => program.name === name))
+  return onlyIn(settings, former).flatMap((added) => {
+    const [file] = commandOf(added, settings)
+    const old = onlyIn(former, settings).find((one) => commandOf(one, former)[0] === file)
+    if (old === undefined) return []
+    return `${file} gets the state folder /var/lib/${stateOf(app, added)}, and its earlier state stays in /var/lib/${stateOf(app, old)}: if it needs that, stop ${unitOf(app, added)} and move the files`
+  })
+}
+
 /** Names what may keep the programs from their peers or leave them open, although this computer reaches the machine. */
 function networkWarnings({ folder, flags }: Setup, settings: Settings): string[] {
   const variables = new Map(settings.variables)
-  const files = settings.programs.flatMap((one) => commandOf(one, settings).slice(0, 1))
-  // The variable replaces the option of a program.
-  const hidden = variables.has('LYRE_INTERFACE') ? [] : filesOnLoopback(folder, files)
   const withheld = ADDRESSES.filter((key) => flags[key] !== undefined)
     .map((key) => TEXT_OPTIONS[key])
     .filter(({ variable }) => !variables.has(variable))
   return [
-    ...hidden.map(
-      (file) =>
-        `${file} has interface: '127.0.0.1', so no other machine will see it: remove that option, or add --env LYRE_INTERFACE=wlan0`,
-    ),
-    ...keylessWarnings(folder, files),
+    ...keylessWarnings(folder, filesOf(settings)),
     ...withheld.map(
       ({ flag, variable }) =>
         `${flag.split(' ')[0]} applies only to this command: if the services need it too, add --env ${variable}=...`,
@@ -207,15 +242,14 @@ async function sign(
 async function lookAtFleet({ app, flags, io, names, warn }: Setup, group: string): Promise<void> {
   const newcomer = { app, group, isGroupNamed: flags.group !== undefined, names }
   await visit({ ...networkFlags(flags), isObserver: true }, io, async (visitor) => {
-    const warning = await checkFleet(visitor, newcomer, flags.wait ?? WAIT_MS)
-    if (warning !== undefined) warn(warning)
+    for (const warning of await checkFleet(visitor, newcomer, flags.wait ?? WAIT_MS)) warn(warning)
     return 0
   })
   io.signal.throwIfAborted()
 }
 
 async function verify(
-  { target, flags, io, warn }: Setup,
+  { target, folder, flags, io, warn }: Setup,
   name: string,
   settings: Settings,
 ): Promise<void> {
@@ -232,7 +266,7 @@ async function verify(
   await visit({ ...networkFlags(flags), ...own }, io, async (visitor) => {
     const { faults, warnings } = await awaitHealth(
       visitor,
-      { name, addresses },
+      { name, addresses, programCount: filesWithNode(folder, filesOf(settings)).length },
       flags.wait ?? WAIT_MS,
     )
     const journal = await target.check()

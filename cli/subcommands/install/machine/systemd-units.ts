@@ -27,6 +27,11 @@ export function updatesUnitOf(app: string): string {
   return `${app}-updates.service`
 }
 
+/** The state folder of a program, relative to /var/lib. */
+export function stateOf(app: string, { name }: Program): string {
+  return name === '' ? app : `${app}/${name}`
+}
+
 /** The text of each unit, by name. The updater's unit comes last. */
 export function unitsOf(installation: Installation): Map<string, string> {
   const { app, settings } = installation
@@ -38,7 +43,7 @@ export function unitsOf(installation: Installation): Map<string, string> {
 
 function programUnit({ app, settings, groups }: Installation, program: Program): string {
   const [file, ...args] = commandOf(program, settings)
-  const state = program.name === '' ? app : `${app}/${program.name}`
+  const state = stateOf(app, program)
   // Use a relative path. The working folder is resolved without symlinks, so process.argv[1] matches the program's real path.
   const words = [`./${file}`, ...args].map(unitWord)
   return unit(app, unitOf(app, program), `Lyre program ${state}`, [

@@ -17,13 +17,22 @@ t.test('a machine joins a fleet with a deploy only if the user names its group',
   t.match(await check(site), {
     message: /nothing is installed.* G has a deploy of app \(on a, b\).*add --group G/s,
   })
-  t.match(await check(site, { isGroupNamed: true }), /^the group G .* run lyre deploy/)
-  t.equal(await check(site, { group: 'H' }), undefined)
-  t.equal(await check(site, { app: 'door', isGroupNamed: true }), undefined)
+  t.match(await check(site, { isGroupNamed: true }), [/^the group G .* run lyre deploy/])
+  t.same(await check(site, { group: 'H' }), [])
+  t.same(await check(site, { app: 'door', isGroupNamed: true }), [])
 })
 
 t.test('machines of earlier runs in the default group cause a warning', async (t) => {
   const site = await createSite(['a', 'b'])
-  t.match(await check(site, { names: new Set(['a']) }), /^it shares the group G with b,/)
-  t.equal(await check(site, { names: new Set(['a', 'b']) }), undefined)
+  t.match(await check(site, { names: new Set(['a']) }), [/^it shares the group G with b,/])
+  t.same(await check(site, { names: new Set(['a', 'b']) }), [])
+})
+
+t.test('a machine that has not answered is named, because it may have a deploy', async (t) => {
+  const site = await createSite(['a', 'b'])
+  await site.simulation.run(5_000)
+  site.off('b')
+  t.match(await check(site, { names: new Set(['a']) }), [
+    /^no deploy of app was found in the group G, but .* no answer from b$/,
+  ])
 })

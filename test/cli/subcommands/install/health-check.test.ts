@@ -1,5 +1,22 @@
 import t from 'tap'
-import { describeSplit } from '../../../../cli/subcommands/install/health-check.ts'
+import { asVisitor } from '../../../../cli/shared/visitor-headers.ts'
+import { awaitHealth, describeSplit } from '../../../../cli/subcommands/install/health-check.ts'
+import { startNodes } from '../../../support/simulation.ts'
+
+t.test('a program whose node does not appear gets a warning, and a late one none', async (t) => {
+  const { simulation } = await startNodes(t)
+  const start = (options) => simulation.createLyre(options, { machine: 'pi' }).start()
+  await start(asVisitor({ name: 'pi' }))
+  const look = () => {
+    const lyre = simulation.createLyre()
+    const visit = { lyre, network: simulation, pause: (ms) => simulation.sleep(ms) }
+    const machine = { name: 'pi', addresses: ['10.0.0.1'], programCount: 1 }
+    return simulation.runUntil(awaitHealth(visit, machine, 20_000))
+  }
+  t.match(await look(), { faults: { length: 0 }, warnings: [/does not find its node/] })
+  simulation.schedule(() => void start({ name: 'pi/app' }), 10_000)
+  t.same(await look(), { faults: [], warnings: [] })
+})
 
 t.test('installed machines with different versions get a warning', async (t) => {
   const versions = { a: 'new', b: 'new', c: 'old', program: null }

@@ -28,7 +28,8 @@ t.test('wrong flags are named', async (t) => {
   }
 })
 
-t.test('a machine is refused with the cause', async (t) => {
+/** `plan` makes a dry run for a machine with these findings. */
+async function createPlanner(t) {
   const folder = `${newFolder(t)}/app`
   mkdirSync(folder)
   writeFileSync(`${folder}/main.js`, '')
@@ -59,6 +60,11 @@ t.test('a machine is refused with the cause', async (t) => {
     }
     return install(setup as unknown as Setup, { key, devices: undefined })
   }
+  return { folder, plan, warnings, lines }
+}
+
+t.test('a machine is refused with the cause', async (t) => {
+  const { folder, plan, warnings, lines } = await createPlanner(t)
   t.match(
     await plan({}),
     { state: 'planned', name: 'pi' },
@@ -90,15 +96,25 @@ t.test('a machine is refused with the cause', async (t) => {
   writeFileSync(`${folder}/main.js`, "startLyre({ interface: '127.0.0.1' })")
   await plan({ settings: { variables: [['LYRE_INTERFACE', 'wlan0']] } })
   t.same(warnings, [])
-  await plan({})
-  t.match(warnings, [/main.js has interface.*no other machine/], 'loopback only gets a warning')
-  warnings.length = 0
+  await t.rejects(plan({}), /main.js has interface.*no other machine.*LYRE_INTERFACE/s)
   writeFileSync(`${folder}/main.js`, 'createLyre({ networkKey: savedNetworkKey() })')
   await plan({})
   t.same(warnings, [])
   writeFileSync(`${folder}/main.js`, "createLyre({ name: 'door' })")
   await plan({})
   t.match(warnings, [/main.js calls createLyre\(\) without a key, so it runs unencrypted/])
+})
+
+t.test('a program with a new name is told where its state is', async (t) => {
+  const { plan, warnings } = await createPlanner(t)
+  const program = [[{ name: 'till', command: ['main.js'] }]]
+  await plan({}, [], { program })
+  await plan({ settings: { main: ['main.js'], programs: program.flat() } }, [], { program })
+  t.same(warnings, [])
+  await plan({ settings: { main: ['main.js'] } }, [], { program })
+  t.match(warnings, [
+    /^main.js gets the state folder \/var\/lib\/app\/till, .* stays in \/var\/lib\/app:/,
+  ])
 })
 
 t.test('an interrupted admission goes on, and another machine does not get its name', async (t) => {
