@@ -40,8 +40,8 @@ export class ReceivedFiles {
   #question: Question | undefined
   /** The name and target folder of each saved offer. Saving a later version to the same folder replaces the files. */
   readonly #saved = new Set<string>()
-  /** Offers that were saved. A plain /get skips them; `/get FILE` saves them again. */
-  readonly #done = new WeakSet<Offer>()
+  /** The versions that were saved from rooms. A plain /get skips them; `/get FILE` saves them again. */
+  readonly #done = new Set<string>()
   #runningCount = 0
 
   constructor(lyre: Lyre, options: ReceivedFilesOptions) {
@@ -120,7 +120,7 @@ export class ReceivedFiles {
       )
     }
     const found = all.filter(({ offer }) =>
-      wanted.name === undefined ? !this.#done.has(offer) : offer.name === wanted.name,
+      wanted.name === undefined ? !this.#done.has(versionOf(offer)) : offer.name === wanted.name,
     )
     if (found.length === 0) {
       const where = typeof from === 'string' ? `in ${sanitize(from)}` : 'to you'
@@ -212,7 +212,7 @@ export class ReceivedFiles {
       lyre.off('value', checkSenders).off('problem', checkSenders)
     }
     if (group === undefined) offer.close()
-    this.#done.add(offer)
+    else this.#done.add(versionOf(offer))
     for (const line of describeOmissions(offer.leftOut)) this.#options.refuse(line)
     this.#saved.add(placeOf(offer, folder))
     notice(`${name} is in ${sanitize(folder)}`)
@@ -248,6 +248,11 @@ function canFinish(lyre: Lyre, offer: Offer, ownBytes: number | undefined): bool
     .problems()
     .some(({ code, subject }) => code === 'fetch-stuck' && subject === name)
   return !isStuck && shares.reduce((sum, share) => sum + share, (ownBytes ?? 0) / bytes) >= 1
+}
+
+/** It leaves out the sender, whose name changes with /nick. */
+function versionOf({ group, id }: Offer): string {
+  return JSON.stringify([group, id])
 }
 
 function placeOf({ name }: Offer, folder: string): string {

@@ -24,6 +24,8 @@ interface Sent {
   readonly matches: readonly string[]
   /** The name of the offer. A later offer with the same name is a new version. */
   readonly name: string
+  /** The version that the user has sent. After /nick, only this one is offered again. */
+  id?: Share['id']
   /** Aborts the offer on the current node, even while the files are still being read. */
   ending: AbortController
   /** `saved`: at least one person has saved it. */
@@ -59,9 +61,7 @@ export class SentFiles {
     const former = new Set(this.#sent)
     const renew = (sent: Sent): void => {
       if (!former.delete(sent)) return
-      void this.#publish(sent, () =>
-        this.#options.notice(`you offer ${sanitize(sent.path)} again, as it is now`),
-      )
+      void this.#publish(sent, () => this.#options.notice(`you offer ${sanitize(sent.path)} again`))
     }
     for (const sent of this.#sent) {
       if (typeof sent.to === 'string' || lyre.peer(sent.to.uuid) !== undefined) renew(sent)
@@ -166,6 +166,11 @@ export class SentFiles {
       })
       if (signal.aborted) return share.close()
       signal.addEventListener('abort', () => share.close())
+      sent.id ??= share.id
+      if (sent.id !== share.id) {
+        this.#remove(sent)
+        return refuse(`${sanitize(sent.path)} has changed, and is no longer offered`)
+      }
       for (const line of describeOmissions(share.omissions)) refuse(line)
       if (sent.state === 'reading') sent.state = 'offered'
       this.#follow(sent, share)

@@ -125,8 +125,20 @@ t.test('a new name offers no file that a wildcard has only matched since', async
   await chat.shows('offers one.jpg')
   writeFileSync(join(folder, 'private.jpg'), 'y')
   chat.sent.enter(eva.lyre)
-  await chat.shows('again, as it is now')
+  await chat.shows('you offer')
   t.match(listOffers(eva.lyre), [{ files: 1 }])
+})
+
+t.test('a new name ends the offer of a file that has changed since', async (t) => {
+  const file = join(t.testdir({ notes: 'public' }), 'notes')
+  const [ada, eva] = await createNodes(t, ['ada', 'eva'])
+  const chat = open(ada.lyre)
+  chat.sent.toRoom('CHAT', `"${file}"`)
+  await chat.shows('offers notes')
+  writeFileSync(file, 'public and private')
+  chat.sent.enter(eva.lyre)
+  t.match(await chat.shows(file), 'has changed, and is no longer offered')
+  t.same(eva.lyre.ownValues(), [])
 })
 
 t.test('the question says that a file replaces one with the same name', async (t) => {
