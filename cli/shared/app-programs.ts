@@ -10,6 +10,7 @@ const SCRIPT = /\.[cm]?js$/
 const CREATES_NODE = /\bcreateLyre\(/
 const STARTS_NODE = /\bstartLyre\(/
 const KEY_OPTION = /\b(networkKey|deviceKey)\b/
+const LINE_COMMENT = /(?:^|\s)\/\/.*/g
 const LOOPBACK_OPTION = /\binterface: *['"]127\.0\.0\.1['"]/
 
 /** Finds the default main file. The result is empty if there is none. */
@@ -26,7 +27,7 @@ export function guessPrograms(folder: string): string[] {
 
 /** The files that keep their node on its machine. The examples do that, and people install them as they are. */
 export function filesOnLoopback(folder: string, files: readonly string[]): string[] {
-  return filesWhere(folder, files, (code) => LOOPBACK_OPTION.test(code))
+  return filesWhere(folder, files, (code) => LOOPBACK_OPTION.test(code.replace(LINE_COMMENT, '')))
 }
 
 /** The files that start a node themselves, and not in a module that they import. */

@@ -12,6 +12,8 @@ export interface Installed {
   readonly addresses: readonly string[]
   /** How many of its programs are known to start a node. */
   readonly programCount: number
+  /** What may hide those nodes. It becomes a fault if one of them is not found. */
+  readonly causes: readonly string[]
 }
 
 /** How the network sees a machine. */
@@ -36,7 +38,7 @@ const POLL_MS = 200
 /** Waits until the updater and all other nodes of a machine have answered, and have no problem. */
 export async function awaitHealth(
   { lyre, network, signal, pause }: Visit,
-  { name, addresses, programCount }: Installed,
+  { name, addresses, programCount, causes }: Installed,
   waitMs: number,
 ): Promise<Health> {
   const watch = lyre.watchStatus()
@@ -67,8 +69,9 @@ export async function awaitHealth(
       faults.push(`this computer does not find ${name} in the network`, ...hintsOfSearch(lyre))
     }
     const warnings = describe((problem) => !isFault(problem))
-    // It is no fault, because a program may start its node only now and then.
-    if (lacksProgram()) {
+    if (lacksProgram()) faults.push(...causes)
+    // Without a cause it is no fault, because a program may start its node only now and then.
+    if (lacksProgram() && causes.length === 0) {
       warnings.push(
         'a program runs, but this computer does not find its node: see in journalctl whether it hangs before startLyre()',
       )

@@ -76,7 +76,6 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   names.add(name)
   const entries = await listVersion(folder, { exclude, signal })
   checkPrograms(folder, entries, settings)
-  refuseLoopback(folder, settings)
   for (const warning of networkWarnings(setup, settings)) warn(warning)
   for (const warning of stateWarnings(app, findings.settings, settings)) warn(warning)
   const canLook = findings.isBooted && membership.key !== undefined && !flags.dryRun
@@ -168,14 +167,13 @@ function filesOf(settings: Settings): string[] {
   return settings.programs.flatMap((one) => commandOf(one, settings).slice(0, 1))
 }
 
-/** @throws Error if a program would be hidden from all other machines. */
-function refuseLoopback(folder: string, settings: Settings): void {
+/** Names the programs that seem to be hidden from all other machines. Their text cannot prove it. */
+function loopbackWarnings(folder: string, settings: Settings): string[] {
   // The variable replaces the option of a program.
-  if (settings.variables.some(([name]) => name === 'LYRE_INTERFACE')) return
-  const [file] = filesOnLoopback(folder, filesOf(settings))
-  if (file === undefined) return
-  throw new Error(
-    `nothing is installed, because ${file} has interface: '127.0.0.1', so no other machine would see it\nRemove that option, or add --env LYRE_INTERFACE=wlan0.`,
+  if (settings.variables.some(([name]) => name === 'LYRE_INTERFACE')) return []
+  return filesOnLoopback(folder, filesOf(settings)).map(
+    (file) =>
+      `${file} has interface: '127.0.0.1', so no other machine will see it: remove that option, or add --env LYRE_INTERFACE=wlan0`,
   )
 }
 
@@ -199,6 +197,7 @@ function networkWarnings({ folder, flags }: Setup, settings: Settings): string[]
     .map((key) => TEXT_OPTIONS[key])
     .filter(({ variable }) => !variables.has(variable))
   return [
+    ...loopbackWarnings(folder, settings),
     ...keylessWarnings(folder, filesOf(settings)),
     ...withheld.map(
       ({ flag, variable }) =>
@@ -255,6 +254,7 @@ async function verify(
 ): Promise<void> {
   const addresses = await target.settle()
   const variables = new Map(settings.variables)
+  const programCount = filesWithNode(folder, filesOf(settings)).length
   // With --local, use the services' own key, port and interface, so that our node finds them.
   const own = flags.local && {
     key: NETWORK_KEY,
@@ -266,7 +266,7 @@ async function verify(
   await visit({ ...networkFlags(flags), ...own }, io, async (visitor) => {
     const { faults, warnings } = await awaitHealth(
       visitor,
-      { name, addresses, programCount: filesWithNode(folder, filesOf(settings)).length },
+      { name, addresses, programCount, causes: loopbackWarnings(folder, settings) },
       flags.wait ?? WAIT_MS,
     )
     const journal = await target.check()

@@ -3,19 +3,20 @@ import { asVisitor } from '../../../../cli/shared/visitor-headers.ts'
 import { awaitHealth, describeSplit } from '../../../../cli/subcommands/install/health-check.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
-t.test('a program whose node does not appear gets a warning, and a late one none', async (t) => {
+t.test('a node that does not appear is a warning, or a fault if its cause is known', async (t) => {
   const { simulation } = await startNodes(t)
   const start = (options) => simulation.createLyre(options, { machine: 'pi' }).start()
   await start(asVisitor({ name: 'pi' }))
-  const look = () => {
+  const look = (causes = []) => {
     const lyre = simulation.createLyre()
     const visit = { lyre, network: simulation, pause: (ms) => simulation.sleep(ms) }
-    const machine = { name: 'pi', addresses: ['10.0.0.1'], programCount: 1 }
+    const machine = { name: 'pi', addresses: ['10.0.0.1'], programCount: 1, causes }
     return simulation.runUntil(awaitHealth(visit, machine, 20_000))
   }
   t.match(await look(), { faults: { length: 0 }, warnings: [/does not find its node/] })
+  t.same(await look(['loopback']), { faults: ['loopback'], warnings: [] })
   simulation.schedule(() => void start({ name: 'pi/app' }), 10_000)
-  t.same(await look(), { faults: [], warnings: [] })
+  t.same(await look(['loopback']), { faults: [], warnings: [] }, 'a late node is found')
 })
 
 t.test('installed machines with different versions get a warning', async (t) => {
