@@ -596,11 +596,14 @@ export class Conversation {
       this.#sendTo(found?.peer, found?.text ?? '')
       return
     }
-    // A file for a person who has left must not reach the room because a folder has their name.
-    const [first = '', second] = splitPaths(rest)
-    if (second !== undefined && couldBeName(first)) {
-      const name = sanitize(first)
-      throw new UsageError(`${name} is not here. If it is a file or a folder, type ./${name}`)
+    // A file for one person must not reach the room because a folder has their name.
+    const paths = splitPaths(rest)
+    const doubtful = paths.length > 1 ? paths.find(couldBeName) : undefined
+    if (doubtful !== undefined) {
+      const name = sanitize(doubtful)
+      throw new UsageError(
+        `${name} could be a person: type ./${name} for the path, or /send NAME FILE for somebody who is here`,
+      )
     }
     this.#inRoom((room) => {
       if (isPrivateRoom(room)) this.#sendTo(this.#whispers.partnerIn(room), rest)
