@@ -201,7 +201,11 @@ for (const address of [ANY_PORT, ...(zmq.capability.ipc ? ['ipc://*'] : [])]) {
       while (!dealer.readable) await setImmediate()
       await once(peer.end('\0\x01b'), 'finish')
       await once(peer.destroy(), 'close')
-      for (const reply of 'xyz') await dealer.send(reply)
+      const answer = async () => {
+        for (const reply of 'xyz') await dealer.send(reply)
+      }
+      // Once the connection has dropped, a further send() waits for another peer.
+      await Promise.race([answer(), dropped])
       await dropped
       t.same([await read(dealer), dealer.readable], ['a', true])
     },
