@@ -13,7 +13,7 @@ interface Part {
   readonly name: string
   readonly position: Position
   /** See `SavedPart`. */
-  skipped: Set<string> | undefined
+  skipped: Map<string, number> | undefined
 }
 
 /** The persistent state of a reader. */
@@ -58,13 +58,16 @@ export class Bookmark {
   /** Records that the reader skipped an entry addressed to the node `to`. */
   handleSkip(to: string): void {
     const part = this.#parts[0] as Part
-    if ((part.skipped?.add(to).size ?? 0) > SKIPPED_MAX) part.skipped = undefined
+    part.skipped?.set(to, (part.skipped.get(to) ?? 0) + 1)
+    if ((part.skipped?.size ?? 0) > SKIPPED_MAX) part.skipped = undefined
   }
 
-  /** Whether entries addressed to the node's current name may have been skipped while it read under a former name. */
-  get hasSkippedOwn(): boolean {
+  /** How many entries for its current name the node has skipped under former names. An unknown number counts as one. */
+  get skippedOwnCount(): number {
     const [latest, ...former] = this.#parts
-    return former.some(({ skipped }) => skipped?.has((latest as Part).name) ?? true)
+    const { name } = latest as Part
+    // Each name has inherited the counts or has read from the beginning, so a sum would count entries twice.
+    return Math.max(0, ...former.map(({ skipped }) => (skipped ? (skipped.get(name) ?? 0) : 1)))
   }
 
   /** The branch positions of an origin under the former names. */
@@ -83,7 +86,7 @@ function partOf({ name, skipped, origins, transient }: SavedPart): Part {
   const copied = origins.map(
     ([origin, branchPositions]) => [origin, branchPositions.map((it) => ({ ...it }))] as const,
   )
-  return { name, position: new Position(copied, transient), skipped: skipped && new Set(skipped) }
+  return { name, position: new Position(copied, transient), skipped: skipped && new Map(skipped) }
 }
 
 function savedOf({ name, position, skipped }: Part): SavedPart {

@@ -29,14 +29,14 @@ import type { BranchPosition } from './history-comparison.ts'
 const VERSION = 1
 const RULE = 'feeds.md 8.1'
 const ITEMS_MAX = 65_536
-const [HAS_START, IS_FORGOTTEN, HAS_TRANSIENT] = [1, 2, 4]
+const [HAS_START, IS_FORGOTTEN, HAS_TRANSIENT, HAS_COUNTS] = [1, 2, 4, 8]
 
 /** The read position of a state folder under one node name. */
 export interface SavedPart {
   /** The name of the node, or its stable id if it has no name of its own. */
   readonly name: string
-  /** The recipient names of the addressed entries that the reader has skipped. Undefined if unknown. */
-  readonly skipped: readonly string[] | undefined
+  /** How many addressed entries the reader has skipped for each recipient name. Undefined if unknown. */
+  readonly skipped: readonly (readonly [name: string, count: number])[] | undefined
   readonly origins: readonly (readonly [string, readonly BranchPosition[]])[]
   /** The origins whose writers have no disk. */
   readonly transient?: readonly string[]
@@ -65,12 +65,14 @@ export function encodePosition({ parts, start, isForgotten }: SavedPosition): Ui
   const writer = new Writer().u8(VERSION)
   writePart(writer, parts[0] as SavedPart)
   writeList(writer, parts.slice(1), writePart)
-  for (const { skipped = [] } of parts) writeList(writer, skipped, (_, name) => writer.text1(name))
+  for (const { skipped = [] } of parts) writeList(writer, skipped, (_, [to]) => writer.text1(to))
   const hasTransient = parts.some(({ transient = [] }) => transient.length > 0)
+  const counts = parts.flatMap(({ skipped = [] }) => skipped.map(([, count]) => count))
   const flags = (start ? HAS_START : 0) | (isForgotten ? IS_FORGOTTEN : 0)
-  writer.u8(flags | (hasTransient ? HAS_TRANSIENT : 0))
+  writer.u8(flags | (hasTransient ? HAS_TRANSIENT : 0) | (counts.length > 0 ? HAS_COUNTS : 0))
   if (start !== undefined) writeNumber(writer.text1(start.boot), start.uptime)
   if (hasTransient) for (const { transient = [] } of parts) writeList(writer, transient, writeName)
+  for (const count of counts) writeNumber(writer, count)
   return writer.finish()
 }
 
@@ -80,7 +82,7 @@ export function decodePosition(bytes: Uint8Array): SavedPosition {
   const latest = readPart(reader)
   if (reader.left === 0) return { parts: [latest], start: undefined, isForgotten: false }
   const parts = [latest, ...readList(reader, ITEMS_MAX, readPart)].map((part) => {
-    const skipped = readList(reader, ITEMS_MAX, readText)
+    const skipped = readList(reader, ITEMS_MAX, () => [readText(reader), 1] as const)
     return skipped.length > 0 ? { ...part, skipped } : part
   })
   const flags = reader.u8()
@@ -88,7 +90,12 @@ export function decodePosition(bytes: Uint8Array): SavedPosition {
     flags & HAS_START ? { boot: readText(reader), uptime: readNumber(reader) } : undefined
   const withTransient = (part: SavedPart): SavedPart =>
     flags & HAS_TRANSIENT ? { ...part, transient: readList(reader, ITEMS_MAX, readName) } : part
-  return { parts: parts.map(withTransient), start, isForgotten: (flags & IS_FORGOTTEN) > 0 }
+  const withCounts = (part: SavedPart): SavedPart =>
+    flags & HAS_COUNTS
+      ? { ...part, skipped: part.skipped?.map(([to]) => [to, readNumber(reader)]) }
+      : part
+  const isForgotten = (flags & IS_FORGOTTEN) > 0
+  return { parts: parts.map(withTransient).map(withCounts), start, isForgotten }
 }
 
 function writePart(writer: Writer, { name, skipped, origins }: SavedPart): void {

@@ -203,9 +203,9 @@ export class Reading {
     const { cause } = gap
     const former = finishedIn(this.#bookmark.formerBranchPositionsOf(origin), remote.epochRanges)
     const seenCount = countOf(intersect(intersect([gap], remote.unread), former))
-    // The reader went past some entries under its former name. We cannot tell how many were addressed to its current name, so they
-    // count as one loss.
-    const count = gap.count - seenCount + Number(seenCount > 0 && this.#bookmark.hasSkippedOwn)
+    // The reader went past some entries under a former name. It knows how many it has skipped for its current name, but not which,
+    // so all of them may lie in this gap.
+    const count = gap.count - seenCount + Math.min(seenCount, this.#bookmark.skippedOwnCount)
     if (count > 0) this.#handlers.gap({ writer, count, cause })
     await bulkOf(this.#handlers.entry)?.([])
     const epochRange =

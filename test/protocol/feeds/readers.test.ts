@@ -42,7 +42,7 @@ t.test(
     const first = new Bookmark()
     t.equal(first.saved, undefined)
     open(first.use('valve'))(range(1, 5), false)
-    first.handleSkip('fan')
+    for (const to of ['fan', 'lamp', 'fan']) first.handleSkip(to)
     first.use('renamed')
     first.start = { boot: 'b', uptime: 7 }
     first.isForgotten = true
@@ -54,13 +54,21 @@ t.test(
     bookmark.rewind(1, A)
     bookmark.rewind(3)
     t.same(finishedIn(bookmark.formerBranchPositionsOf(origin), epochRanges), [range(1, 2)])
-    t.ok(bookmark.hasSkippedOwn)
+    t.equal(bookmark.skippedOwnCount, 2)
     bookmark.use('valve')
     for (let at = 0; at < 70; at++) bookmark.handleSkip(`${at}`)
     t.same(finishedAs('any'), [], 'too many names were skipped')
-    t.ok(bookmark.hasSkippedOwn)
+    t.equal(bookmark.skippedOwnCount, 1)
   },
 )
+
+t.test('a saved position without counts has skipped one entry for each name', async (t) => {
+  // The reader 'r' has skipped entries for 'a' and 'b'.
+  const bytes = Uint8Array.of(1, 1, 0x72, 1, 0, 0, 2, 1, 0x61, 1, 0x62)
+  const countsOf = (...tail) => decodePosition(Uint8Array.of(...bytes, ...tail)).parts[0].skipped
+  t.same(Object.fromEntries(countsOf(0)), { a: 1, b: 1 })
+  t.same(Object.fromEntries(countsOf(8, 3, 5)), { a: 3, b: 5 })
+})
 
 t.test('a position tells handled entries from a thousand passed ones (feeds.md 4.7)', async (t) => {
   const position = new Position()

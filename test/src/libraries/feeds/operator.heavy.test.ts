@@ -263,12 +263,13 @@ t.test('a reader without an entry is forgotten on request, and after a rename', 
 })
 
 t.test(
-  'a renamed reader counts a deleted order for its new name beside later losses',
+  'a renamed reader counts each deleted order for its new name beside later losses',
   async (t) => {
     const farm = new Farm()
     const door = await farm.open('door', { keepMs: 4_000 })
     const before = await farm.reader()
     await door.append('open', { to: 'valve' })
+    await door.append('close', { to: 'valve' })
     await door.append(1)
     await before.has(1)
     await before.stop()
@@ -276,7 +277,7 @@ t.test(
     await farm.run(20_000)
     const after = await farm.reader('logger', {}, { name: 'valve' })
     await farm.run(10_000)
-    t.equal(after.missed(), 3)
+    t.equal(after.missed(), 4)
   },
 )
 

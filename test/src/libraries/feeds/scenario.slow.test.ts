@@ -3,7 +3,7 @@
 import t from 'tap'
 import { scenario } from '../../../../sim/scenarios/scenario.ts'
 import feeds from '../../../fixtures/scenarios/feeds.ts'
-import { failureInField, playInField } from '../../../support/field.ts'
+import { Field, failureInField, playInField } from '../../../support/field.ts'
 import { failureOf, findFailure } from '../../../support/scenarios.ts'
 import { chooseSeeds } from '../../../support/seeds.ts'
 
@@ -19,6 +19,11 @@ for (const [seed, sentence] of [
     t.equal(await failureOf(feeds, seed), undefined)
   })
 }
+
+t.test('a renamed reader reports several deleted orders for its new name', async (t) => {
+  const seed = 359725184134
+  t.equal(await failureInField(feeds, { seed, field: new Field(seed) }), undefined)
+})
 
 t.test('the scenario fails if the files of a feed are not synced', async (t) => {
   const carelessly = (main) => (context) => {
