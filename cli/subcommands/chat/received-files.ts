@@ -1,7 +1,7 @@
 // /get: asks the user to confirm the files that others offer, and saves them.
 
 import { type Lyre, type Peer, UsageError } from '../../../src/index.ts'
-import type { FetchProgress, Offer } from '../../../src/libraries/files/index.ts'
+import { type FetchProgress, listOffers, type Offer } from '../../../src/libraries/files/index.ts'
 import { Recent } from '../../shared/bounded-cache.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { formatSize } from '../../terminal/transfer-progress.ts'
@@ -212,10 +212,17 @@ export class ReceivedFiles {
       lyre.off('value', checkSenders).off('problem', checkSenders)
     }
     if (group === undefined) offer.close()
-    else this.#done.add(versionOf(offer))
+    else this.#markDone(offer)
     for (const line of describeOmissions(offer.leftOut)) this.#options.refuse(line)
     this.#saved.add(placeOf(offer, folder))
     notice(`${name} is in ${sanitize(folder)}`)
+  }
+
+  /** Also forgets the versions that others have replaced, so that a file is new when its sender goes back to one of them. */
+  #markDone(offer: Offer): void {
+    const latest = new Set(listOffers(this.#lyre).map(versionOf))
+    for (const version of this.#done) if (!latest.has(version)) this.#done.delete(version)
+    this.#done.add(versionOf(offer))
   }
 
   async #run(work: Promise<unknown>): Promise<void> {

@@ -197,6 +197,16 @@ t.test('/get takes the name of one offer and a folder', NEEDS_SLASHES, async (t)
   t.equal(disk.readFile('/other/a b', 'utf8'), '2', 'a saved offer can be named again')
 })
 
+t.test('/get saves a file that has gone back to an earlier version', NEEDS_SLASHES, async (t) => {
+  const { ada, bob, step, disk } = await simulateChats(t, { '/one/a': '1', '/two/a': '2' })
+  for (const path of ['/one/a', '/two/a', '/one/a']) {
+    await step(() => ada.sent.toRoom('CHAT', path))
+    await step(() => bob.received.get('CHAT', '/in'))
+    await step(() => bob.received.answer('y'))
+  }
+  t.equal(disk.readFile('/in/a', 'utf8'), '1')
+})
+
 t.test('a new offer never displaces one that is not saved', NEEDS_SLASHES, async (t) => {
   const paths = ['/jan/0', '/feb/0', ...Array.from({ length: 64 }, (_, index) => `/${index + 1}`)]
   const { ada, step } = await simulateChats(
