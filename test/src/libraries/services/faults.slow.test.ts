@@ -8,7 +8,7 @@ import t from 'tap'
 import { decodeCallMessage } from '../../../../protocol/services/calls.ts'
 import { type Lyre, type Random, Simulation } from '../../../../sim/index.ts'
 import { all, CallError, serve, service, use } from '../../../../src/libraries/services/index.ts'
-import { type Field, playInField } from '../../../support/field.ts'
+import { Field, playInField } from '../../../support/field.ts'
 import { chooseSeeds } from '../../../support/seeds.ts'
 
 interface Jobs {
@@ -31,10 +31,12 @@ const CALM_MS = 180_000
 /** One run, and what is wrong in it. */
 class Run {
   readonly faults: string[] = []
-  readonly counts = { answered: 0, failed: 0 }
+  readonly counts = { answered: 0, failed: 0, unserved: 0 }
   readonly #simulation: Simulation
   readonly #random: Random
   readonly #nodes: Lyre[] = []
+  /** A node stands here once for each partition that it is alone in. */
+  readonly #cutOff: Lyre[] = []
   /** Calls of nodes that have not crashed since. */
   readonly #open = new Map<string, Lyre>()
   /** Where each job has started. */
@@ -102,10 +104,22 @@ class Run {
       return readAll(use(lyre, jobs).stream(job)).then(() => true, isExpected)
     if (method !== 'again') return use(lyre, jobs)[method](job).then(isOwn, isExpected)
     let isAnswered = false
-    for await (const { value, error } of all(lyre, jobs).again(job)) {
-      if (error === undefined ? isOwn(value) : isExpected(error)) isAnswered = true
+    let omitted = this.#nodes.filter((server) => this.#isUp(server))
+    try {
+      for await (const { peer, value, error } of all(lyre, jobs).again(job)) {
+        omitted = omitted.filter(({ uuid }) => uuid !== peer.uuid)
+        if (error === undefined ? isOwn(value) : isExpected(error)) isAnswered = true
+      }
+    } catch (error) {
+      // Finding no server is right only if each one was down, or has been reported as unreachable.
+      if (error.code !== 'unserved' || omitted.some((server) => this.#isUp(server))) throw error
+      this.counts.unserved++
     }
     return isAnswered
+  }
+
+  #isUp(server: Lyre): boolean {
+    return this.#simulation.node(server).state === 'running' && !this.#cutOff.includes(server)
   }
 
   #add(lyre: Lyre, index: number): void {
@@ -182,9 +196,15 @@ class Run {
         simulation.pause(lyre)
         simulation.schedule(ms, () => simulation.resume(lyre))
         break
-      case 2:
-        simulation.schedule(ms, simulation.partition([[lyre]]))
+      case 2: {
+        const heal = simulation.partition([[lyre]])
+        this.#cutOff.push(lyre)
+        simulation.schedule(ms, () => {
+          heal()
+          this.#cutOff.splice(this.#cutOff.indexOf(lyre), 1)
+        })
         break
+      }
       default:
         simulation.reset(lyre, this.#nodes[(index + 1) % NODES] as Lyre)
     }
@@ -215,4 +235,12 @@ t.test('calls keep their promises', async (t) => {
   })
   t.comment(`${sum.answered} calls were answered, and ${sum.failed} failed`)
   t.ok(sum.answered > sum.failed, 'most calls were answered')
+})
+
+t.test('a visitor finds no server while two have crashed and two are cut off', async (t) => {
+  const seed = 359_732_821_954
+  const [run, field] = [new Run(seed), new Field(seed)]
+  await run.judge(field)
+  t.same([...run.faults, ...field.errors], [])
+  t.equal(run.counts.unserved, 1)
 })
