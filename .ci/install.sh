@@ -85,10 +85,14 @@ path_with_node() {
   echo "${node:+${node%/*}:}$PATH"
 }
 
-# on_newest FUNCTION...: runs a step on the newest Node.js, on which compilers need a quarter less time. Its processes
-# share their compiled code, so they start sooner.
+# with_compile_cache FUNCTION...: lets the processes of a step share their compiled code, so that they start sooner. Node.js 20 ignores it.
+with_compile_cache() {
+  NODE_COMPILE_CACHE=$temporary/compiled "$@"
+}
+
+# on_newest FUNCTION...: runs a step on the newest Node.js, on which compilers need a quarter less time.
 on_newest() {
-  NODE_COMPILE_CACHE=$temporary/compiled PATH=$(path_with_node "$newest_node") "$@"
+  PATH=$(path_with_node "$newest_node") with_compile_cache "$@"
 }
 
 # Prints the commands of other versions of Node.js and of other processors. For 32-bit ARM, npm has nothing newer than 20.11.

@@ -3,4 +3,4 @@
 
 on_newest plain 300 npm run pretest
 mapfile -t chosen < <(slow_tests docs)
-tests may-skip 1200 "${tap[@]}" "${chosen[@]}"
+with_compile_cache tests may-skip 1200 "${tap[@]}" "${chosen[@]}"

@@ -3,5 +3,5 @@
 
 on_newest plain 300 npm run pretest
 as_user_on_oldest
-tests may-skip 1200 "${as_user[@]}" "${tap[@]}" test/suites/heavy/*.test.ts
+with_compile_cache tests may-skip 1200 "${as_user[@]}" "${tap[@]}" test/suites/heavy/*.test.ts
 only_results

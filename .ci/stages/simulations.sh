@@ -4,4 +4,4 @@
 on_newest plain 300 npm run pretest:slow
 mapfile -t chosen < <(slow_tests simulations)
 # More jobs than cores would gain nothing here, and bring each file closer to its time limit.
-tests may-skip 1700 "${tap[@]}" --jobs=2 "${chosen[@]}"
+with_compile_cache tests may-skip 1700 "${tap[@]}" --jobs=2 "${chosen[@]}"
