@@ -153,16 +153,27 @@ export function decodePeers(bytes: Uint8Array): SavedPeers {
   return reader.left > 0 ? { ...peers, waitEndsAt: readNumber(reader) } : peers
 }
 
-/** Encodes the ids of the replaced devices whose readers a node has retired. */
-export function encodeReplaced(ids: readonly string[]): Uint8Array {
+/** The replacements of devices that a node has handled. */
+export interface SavedReplaced {
+  /** The ids of the replaced devices whose readers the node has retired. */
+  readonly ids: readonly string[]
+  /** The folders of the readers that the node knew before any further replacement. */
+  readonly folders: readonly string[]
+}
+
+/** Earlier versions read the ids, and ignore the rest. */
+export function encodeReplaced({ ids, folders }: SavedReplaced): Uint8Array {
   const writer = new Writer().u8(VERSION)
   writeList(writer, ids, (_, id) => writer.text1(id))
+  writeList(writer, folders, writeName)
   return writer.finish()
 }
 
 /** @throws WireError if it is of a later version. */
-export function decodeReplaced(bytes: Uint8Array): string[] {
-  return readList(readerOfState(bytes), ITEMS_MAX, readText)
+export function decodeReplaced(bytes: Uint8Array): SavedReplaced {
+  const reader = readerOfState(bytes)
+  const ids = readList(reader, ITEMS_MAX, readText)
+  return { ids, folders: reader.left > 0 ? readList(reader, ITEMS_MAX, readName) : [] }
 }
 
 /** Begins to read a saved state. @throws WireError if it is of a later version. */

@@ -2,6 +2,7 @@
 
 import {
   type MetricSource,
+  quoted,
   type ResettableTimer,
   type Scope,
   type StallDetector,
@@ -99,6 +100,13 @@ export class Reports {
     const text = `the feed ${this.feed} knows too many readers, and no longer keeps entries for ${name}: forget the readers that will not return`
     this.#scope.emitWarning('feed-dropped', text, { topic: `${this.feed} readers` })
     this.#scope.lose('feed-dropped', 1, () => text, { subject: this.feed, topic: 'readers' })
+  }
+
+  /** Warns of readers that may belong to a replaced device or to its successor. */
+  handleUncertainReaders(readers: readonly string[]): void {
+    const { feed } = this
+    const text = `the feed ${feed} cannot tell whether these readers belong to a replaced device or to its successor, and keeps entries for them: ${readers.join(', ')}. If one stays absent in lyre feed status, run: lyre feed forget ${quoted(feed)} ID`
+    this.#scope.warn('feed-waiting', text, { subject: feed, severity: 'warning' })
   }
 
   /** Reports that the read position tracks too many writers, and has evicted one that may return. */

@@ -6,13 +6,14 @@ import { Acks } from '../../../protocol/feeds/acks.ts'
 import { admit, ExpectedReaders, NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import type { Ack, Done, Have } from '../../../protocol/feeds/feeds.ts'
 import { Losses } from '../../../protocol/feeds/lost-entries.ts'
-import { matchesReader, readerKeyOf } from '../../../protocol/feeds/reader-ids.ts'
+import { matchesReader, readerKeyOf, splitReaderKey } from '../../../protocol/feeds/reader-ids.ts'
 import {
   decodePeers,
   decodeReplaced,
   encodePeers,
   encodeReplaced,
   type SavedPeers,
+  type SavedReplaced,
 } from '../../../protocol/feeds/saved-state.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Lyre, ResettableTimer } from '../kit.ts'
@@ -28,11 +29,12 @@ import type { Store } from './store/types.ts'
 const [SOON_MS, SAVE_MS, SPARING_MS] = [2_000, 30_000, 300_000]
 /** The byte budget for state that may be dropped. The acknowledgements of persistent readers are always saved. */
 const SPARE_BYTES_MAX = 262_144
+const NONE_REPLACED: SavedReplaced = { ids: [], folders: [] }
 
 /** The part of `PeerStates` that is loaded from the disk. */
 export interface SavedPeerStates {
   readonly peers: SavedPeers | undefined
-  readonly replaced: readonly string[]
+  readonly replaced: SavedReplaced
 }
 
 /** What one feed remembers of other nodes. */
@@ -53,16 +55,16 @@ export class PeerStates {
   readonly #timeOffset: number
   /** The ids of replaced devices whose readers were already retired. A later reader with such a name belongs to the successor. */
   readonly #replaced: Set<string>
-  #savedReplacedCount: number
+  #savedReplaced: SavedReplaced
   #expectedReaders: ExpectedReaders | undefined
   #isChanged = false
 
   /** @throws as loadState(). */
   static async load(store: Store, feed: string, authority: Authority): Promise<SavedPeerStates> {
     const peers = await loadState(store.journal('peers'), decodePeers, feed)
-    if (!authority.rights.hasDevices) return { peers, replaced: [] }
+    if (!authority.rights.hasDevices) return { peers, replaced: NONE_REPLACED }
     const replaced = await loadState(store.journal('replaced'), decodeReplaced, feed)
-    return { peers, replaced: replaced ?? [] }
+    return { peers, replaced: replaced ?? NONE_REPLACED }
   }
 
   constructor(
@@ -83,9 +85,11 @@ export class PeerStates {
     for (const keeper of saved?.keepers ?? []) this.losses.handleKeeper(keeper)
     for (const log of saved?.declarations ?? []) this.losses.handleLog(log)
     for (const ack of saved?.acks ?? []) this.acks.put(ack, false)
-    this.#replaced = new Set(replaced)
-    this.#savedReplacedCount = replaced.length
-    this.retireRevoked()
+    this.#replaced = new Set(replaced.ids)
+    this.#savedReplaced = replaced
+    const folders = new Set(replaced.folders)
+    this.retireRevoked((ack) => folders.has(folderOf(ack)))
+    if (this.#unsavedReplaced() !== undefined) this.#saveLater(true)
   }
 
   get own(): Iterable<Ack> {
@@ -159,8 +163,13 @@ export class PeerStates {
     return hasForgotten
   }
 
-  /** Marks the readers of revoked devices as forgotten. @returns whether there were any. */
-  retireRevoked(): boolean {
+  /**
+   * Marks the readers of revoked devices as forgotten.
+   * @param isEarlier whether a reader was surely known before the replacements that are new to
+   * this feed. Any other may belong to the successor, and stays.
+   * @returns whether there were any.
+   */
+  retireRevoked(isEarlier: (ack: Ack) => boolean = () => true): boolean {
     const { rights } = this.#authority
     const formers = [...rights.formers.values()].filter(({ id }) => !this.#replaced.has(id))
     if (formers.length === 0) return false
@@ -168,9 +177,18 @@ export class PeerStates {
       this.#replaced.add(id)
       this.#saveLater(true)
     }
-    return this.#retire(
-      this.others.filter(({ name }) => formers.some((one) => rights.wasOf(one, name))),
-    )
+
+    const gone: Ack[] = []
+    const uncertain = new Set<string>()
+    for (const ack of this.others) {
+      const devices = formers.filter((one) => rights.wasOf(one, ack.name))
+      if (devices.length === 0) continue
+      if (isEarlier(ack) || devices.some(({ isReplaced }) => !isReplaced)) gone.push(ack)
+      else if (this.expectedReaders.has(ack.reader))
+        uncertain.add(`${ack.name} (${folderOf(ack).slice(0, 8)})`)
+    }
+    if (uncertain.size > 0) this.#reports.handleUncertainReaders([...uncertain])
+    return this.#retire(gone)
   }
 
   /** Saves any changes. With `syncMs`, the write may wait for the next sync. It never rejects. */
@@ -184,19 +202,27 @@ export class PeerStates {
     const state = encodePeers({ keepers, declarations, acks: this.others, waitEndsAt }, bytesMax)
     try {
       const journal = this.#store.journal('peers')
-      const replaced = [...this.#replaced]
-      const hasReplaced = replaced.length > this.#savedReplacedCount
-      if (this.#settings.syncMs === 0 || hasReplaced) await journal.save(state)
+      const replaced = this.#unsavedReplaced()
+      if (this.#settings.syncMs === 0 || replaced !== undefined) await journal.save(state)
       else journal.saveLater(state)
-      if (hasReplaced) {
+      if (replaced !== undefined) {
         await this.#store.journal('replaced').save(encodeReplaced(replaced))
-        this.#savedReplacedCount = replaced.length
+        this.#savedReplaced = replaced
       }
       this.#reports.handleSuccess('save how far its readers are')
     } catch (error) {
       this.#isChanged = true
       this.#reports.handleFailure('save how far its readers are', error)
     }
+  }
+
+  /** The state `replaced`, if it has a device or a folder that is not saved yet. */
+  #unsavedReplaced(): SavedReplaced | undefined {
+    if (!this.#authority.rights.hasDevices) return undefined
+    const ids = [...this.#replaced]
+    const folders = [...new Set(this.others.map(folderOf))].filter((folder) => folder !== '')
+    const saved = new Set([...this.#savedReplaced.ids, ...this.#savedReplaced.folders])
+    return [...ids, ...folders].every((it) => saved.has(it)) ? undefined : { ids, folders }
   }
 
   /** Marks the readers of these acknowledgements as forgotten. @returns whether any of them was still expected. */
@@ -232,6 +258,11 @@ export class PeerStates {
 /** The device prefix of a reader's name. Used to group readers, because one device can invent any number of names. */
 function deviceOf({ name }: Ack): string {
   return name.split('/', 1)[0] as string
+}
+
+/** Empty for a reader without a state folder. */
+function folderOf({ reader }: Ack): string {
+  return splitReaderKey(reader).folder ?? ''
 }
 
 function ownKeyOf({ origin, reader }: Ack): string {

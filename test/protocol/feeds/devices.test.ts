@@ -7,6 +7,7 @@ import { isOriginOf, originOfDevice } from '../../../protocol/feeds/device-origi
 import { Puller } from '../../../protocol/feeds/fetch-scheduler.ts'
 import { admitMessage, stillCounts } from '../../../protocol/feeds/message-authorization.ts'
 import { Position } from '../../../protocol/feeds/read-position.ts'
+import { decodeReplaced, encodeReplaced } from '../../../protocol/feeds/saved-state.ts'
 
 const prove = (key, data) => createHmac('sha256', key).update(data).digest()
 
@@ -127,4 +128,13 @@ t.test('feeds.md 9.7: a puller forgets the logs that no longer count', async (t)
   puller.handleHave('peer', { logs: ['a', 'b'].map(logOf), removed: [] }, 0)
   puller.retain('peer', ({ id }) => id === 'a', 0)
   t.same([puller.isPresent('a'), puller.isPresent('b')], [true, false])
+})
+
+t.test('the state of replacements opens with and without the folders of readers', async (t) => {
+  const idsOnly = [1, 1, 2, 0x61, 0x62]
+  const bytes = Uint8Array.of(...idsOnly, 1, 1, 2, 3, 4, 5, 6, 7, 8)
+  const state = { ids: ['ab'], folders: ['0102030405060708'] }
+  t.same([...encodeReplaced(state)], [...bytes])
+  t.same(decodeReplaced(bytes), state)
+  t.same(decodeReplaced(Uint8Array.from(idsOnly)), { ids: ['ab'], folders: [] })
 })

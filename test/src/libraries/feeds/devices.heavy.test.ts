@@ -260,6 +260,51 @@ t.test('a feed waits neither for a revoked reader nor for a replaced one', async
   t.same(expected(), ['broken'], 'the reader of the new card stays, also over a restart')
 })
 
+for (const history of ['was upgraded late', 'was rolled back meanwhile']) {
+  t.test(`a writer that ${history} keeps its entries for the successor of a reader`, async (t) => {
+    const { farm, network, open, read, replace } = await farmOf(t, ['bed', 'logger'])
+    const disk = farm.disk('bed')
+    const records = () => disk.paths().filter((path) => path.includes('/replaced-'))
+    let bed = await open('bed', { whenFull: 'refuse' })
+    const broken = await read('logger')
+    await bed.append(1)
+    await farm.run(10_000)
+    const before = new Map(records().map((path) => [path, disk.readFile(path)]))
+
+    await replace(broken)
+    const successor = await read('logger')
+    const id = successor.lyre.stableId.slice(0, 8).toLowerCase()
+    await successor.has(1)
+    await successor.stop()
+    await bed.append(2)
+    await bed.stop()
+
+    // Lyre 0.4 saves acknowledgements, but leaves the state `replaced` alone.
+    for (const path of records()) await farm.until(network.hostOf('bed').disk.rm(path))
+    if (history !== 'was upgraded late') for (const file of before) disk.writeFile(...file)
+    bed = await open('bed')
+    t.match(bed.feed.status().readers, { length: 1, 0: { id, backlog: 1 } })
+    t.match(textsOf(bed, 'feed-waiting'), [`logger (${id})`])
+
+    await bed.stop()
+    bed = await open('bed')
+    t.match(bed.feed.status().readers, [{ id }])
+    t.same(textsOf(bed, 'feed-waiting'), [])
+  })
+}
+
+t.test('a feed that was closed during a replacement forgets the old reader', async (t) => {
+  const { farm, network, open, read, replace } = await farmOf(t, ['bed', 'logger'])
+  const bed = await open('bed')
+  const broken = await read('logger')
+  await bed.append(1)
+  await broken.has(1)
+  await bed.stop()
+  await farm.until(network.node('bed').start())
+  await replace(broken)
+  t.same((await open('bed')).feed.status().readers, [])
+})
+
 t.test(
   'a new key passes on the entries in the state folder of the one that it replaces',
   async (t) => {
