@@ -7,9 +7,10 @@ import { Field, type Situations } from './field.ts'
 import { DEATHS } from './situations/deaths.ts'
 import { MEETING } from './situations/meeting.ts'
 import { OUTAGES } from './situations/outages.ts'
+import { QUESTIONS } from './situations/questions.ts'
 import { TRAFFIC } from './situations/traffic.ts'
 
-const SITUATIONS: Situations = { ...MEETING, ...DEATHS, ...OUTAGES, ...TRAFFIC }
+const SITUATIONS: Situations = { ...MEETING, ...DEATHS, ...OUTAGES, ...TRAFFIC, ...QUESTIONS }
 
 export const behaviour: Part = {
   attemptCount: 1,
@@ -28,7 +29,7 @@ export const behaviour: Part = {
       for (let index = 1; index <= seedCount; index++) {
         const seed = draw * seedCount + index
         const simulation = new Simulation({ seed, fidelity: 'message', ...world })
-        const result = await play(new Field(simulation, load('lyre/protocol'))).catch((cause) => {
+        const result = await play(new Field(simulation, load)).catch((cause) => {
           throw new Error(`the situation ${name} has failed with seed ${seed}`, { cause })
         })
         for (const [kind, value] of Object.entries(result)) {

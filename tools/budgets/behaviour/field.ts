@@ -27,6 +27,8 @@ const WAIT_MS_MAX = 600_000
 
 export class Field {
   readonly simulation: Simulation
+  /** Loads an entry of the measured build, such as `lyre/services`. */
+  readonly load: <Entry>(name: string) => Entry
   readonly protocol: typeof Protocol
   readonly random: Random
   /** The TCP connections that nodes of Lyre have tried to open. */
@@ -35,9 +37,10 @@ export class Field {
   exits = 0
   #peersHaveChanged = false
 
-  constructor(simulation: Simulation, protocol: typeof Protocol) {
+  constructor(simulation: Simulation, load: Field['load']) {
     this.simulation = simulation
-    this.protocol = protocol
+    this.load = load
+    this.protocol = load('lyre/protocol')
     this.random = simulation.random.fork('situation')
     simulation.observe({
       connection: ({ type, node }) => {
