@@ -1,4 +1,7 @@
-/** The libraries beside those of release 689a6d5, the first one with feeds and leaders, in one process on loopback. */
+/**
+ * The libraries beside those of a release, in one process on loopback. `LYRE_RELEASE` names its
+ * commit. The default is 689a6d5, the first one with feeds and leaders.
+ */
 
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -14,7 +17,8 @@ import { eventually } from '../support/heard.ts'
 import { freePort } from '../support/nodes.ts'
 import { buildRelease } from './release.ts'
 
-const load = createRequire(`${buildRelease(t, '689a6d5')}/`)
+const { LYRE_RELEASE: RELEASE = '689a6d5' } = process.env
+const load = createRequire(`${buildRelease(t, RELEASE)}/`)
 const current = {
   ...{ createLyre, defineService, serve, use },
   ...{ offers, publish, updates, openFeed, vote, whileLeader },
@@ -100,7 +104,7 @@ for (const [first, second] of [
   })
 }
 
-t.test('a former machine gets a release only after a current one has passed', async (t) => {
+t.test('a deploy reaches a former machine, and last if that knows no stages', async (t) => {
   const { one: old, other: laptop, folder } = await startBoth(t, 'former', 'current')
   const pi = laptop.lyre.createSibling({ name: 'pi' })
   t.teardown(() => pi.stop())
@@ -114,6 +118,7 @@ t.test('a former machine gets a release only after a current one has passed', as
   mkdirSync(join(folder, 'app'))
   writeFileSync(join(folder, 'app/main'), 'one')
   const { machines } = await deploy(laptop.lyre, 'G', join(folder, 'app'))
-  t.same(steps.slice(-3), ['pi done', 'former fetching', 'former done'])
-  t.match(machines, [{ isStaged: false, state: 'done' }, { isStaged: true }])
+  const isStaged = RELEASE !== '689a6d5'
+  if (!isStaged) t.same(steps.slice(-3), ['pi done', 'former fetching', 'former done'])
+  t.match(machines, [{ isStaged, state: 'done' }, { isStaged: true }])
 })
