@@ -10,9 +10,11 @@ import { runOfFile } from '../../cli/subcommands/sim/settings.ts'
 import { type Captured, readCapture } from '../../cli/subcommands/trace/capture.ts'
 import { Bar } from '../../cli/terminal/progress-line.ts'
 import { systemStorage } from '../../src/host/system/disk.ts'
-import { type LogLine, NetworkKey } from '../../src/index.ts'
+import { createLyre, type LogLine, NetworkKey } from '../../src/index.ts'
+import { openMap } from '../../src/libraries/maps/index.ts'
 import { State } from '../../src/node/state-folder.ts'
-import { run } from '../support/command.ts'
+import { lyre, run } from '../support/command.ts'
+import { freePort } from '../support/nodes.ts'
 
 const SAMPLES = fileURLToPath(new URL('../fixtures/samples/', import.meta.url))
 const fail = (message: string) => {
@@ -62,6 +64,27 @@ t.test('the repro file of a scenario is played', async (t) => {
   const { code, text } = await run(t, 'sim', 'replay', join(SAMPLES, 'repro-scenario'), '--json')
   t.equal(code, 1)
   t.match(JSON.parse(text), { check: 'one restart', recorded: { check: 'one restart' } })
+})
+
+t.test('a repro file with a start and a time zone is played', async (t) => {
+  // It names ../fixtures/scenarios/dawn.mjs.
+  const { code, text } = await run(t, 'sim', 'replay', join(SAMPLES, 'repro-zone'), '--json')
+  t.equal(code, 1)
+  t.match(JSON.parse(text), { check: 'before six', recorded: { check: 'before six' } })
+})
+
+t.test('the backup of a map is imported', async (t) => {
+  const beaconPort = await freePort()
+  const holder = createLyre({ interface: '127.0.0.1', beaconPort, state: t.testdir({}) })
+  t.teardown(() => holder.stop())
+  const map = await openMap(holder, 'doors', { findMs: 0 })
+
+  const flags = ['--interface', '127.0.0.1', '--port', String(beaconPort)]
+  const { code } = await lyre(['map', 'import', 'doors', join(SAMPLES, 'map-backup'), ...flags])
+  t.equal(code, 0)
+  t.same(map.get('card/17'), { name: 'Ada', doors: [1, 2] })
+  t.same(map.get('picture'), Uint8Array.of(0, 255))
+  t.ok(map.entries('guest')[0].expiresInMs > 0)
 })
 
 t.test('a state folder is read', async (t) => {

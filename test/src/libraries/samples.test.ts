@@ -51,6 +51,30 @@ t.test(
   },
 )
 
+t.test('a reader that has skipped orders for others gets only the one that waits', async (t) => {
+  const farm = new Farm()
+  for (const name of ['panel', 'valve']) copy(`feeds-addressed/${name}`, farm.disk(name), '/state')
+  const panel = await farm.open('panel')
+  await t.resolves(farm.until(panel.feed.delivered('9acbedd939453f6c-3@valve')))
+  const valve = await farm.reader('valve')
+  await valve.has(1)
+  t.same([valve.values, panel.warnings, valve.warnings], [['close'], [], []])
+})
+
+t.test('the records of a run without a collector arrive after the next start', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  copy('unsent-log', simulation.disk('job'), '/state')
+  const options = { name: 'job', state: '/state', log: { level: 'info' } }
+  const job = simulation.createLyre(options, { machine: 'job' })
+  const collector = simulation.createCollector({ level: 'info' })
+  const lines = []
+  collector.on('record', (line) => lines.push(JSON.stringify(line)))
+
+  await simulation.runUntil(Promise.all([collector.start(), job.start()]))
+  await simulation.run(10_000)
+  t.match(lines.join('\n'), /watered.*"litres":3/)
+})
+
 t.test('a later version replaces a fetched file without overwrite', async (t) => {
   const simulation = new Simulation({ seed: 1 })
   const [ada, bob] = [simulation.createLyre({ name: 'ada' }), simulation.createLyre()]

@@ -8,6 +8,7 @@ import { ENABLED, Machine, UNITS } from '../../../../cli/subcommands/install/mac
 import { type Changes, merge } from '../../../../cli/subcommands/install/settings.ts'
 import { createNetworkKey } from '../../../../src/index.ts'
 import { newFolder } from '../../../support/folders.ts'
+import { unpackSample } from '../../../support/listed-files.ts'
 import { NEEDS_PROC } from '../../../support/platform.ts'
 
 const KEY = (await createNetworkKey()).format()
@@ -247,4 +248,29 @@ t.test('machines that get the same files have the same version', NEEDS_PROC, asy
     return basename(dirname(fs.realpathSync(`${root}/opt/lyre/app`)))
   }
   t.equal(await idAfterInstall(), await idAfterInstall())
+})
+
+t.test('a machine of 54404f15 keeps its settings, state and data', NEEDS_PROC, async (t) => {
+  const { root, machine, install, starting } = begin(t, 'shop')
+  unpackSample('installed-machine.ndjson', root)
+  const units = ['shop-updates.service', 'shop@door.service', 'shop@light.service']
+  const found = await new Installer(machine, 'shop').look()
+  t.type(found.keys.network, 'string')
+  t.same(
+    found.units,
+    units.map((name) => ({ name, author: 'install' })),
+  )
+
+  await install({ main: ['main.js'] })
+  t.has((await new Installer(machine, 'shop').look()).settings, {
+    group: 'SHOPS',
+    programs: [{ name: 'door' }, { name: 'light', command: ['light.mjs'] }],
+    variables: [['TOKEN', 's3$cret']],
+    exclude: ['.env'],
+  })
+  t.same(starting(), units)
+  t.equal(machine.read('/opt/lyre/shop/main.js'), 'new')
+  t.equal(machine.read('/opt/lyre/shop/.env'), 'TOKEN=machine\n')
+  t.same(machine.list('/opt/lyre/shop/orders'), ['first', 'second'])
+  t.equal(machine.read('/var/lib/shop/door/starts'), 'one\ntwo\n')
 })

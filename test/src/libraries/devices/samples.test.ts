@@ -41,3 +41,14 @@ t.test('a device key, its list, an invitation and a recovery key of version 1 op
   const secretKey = parseRecoveryKey(ciphers, readFileSync(join(folder, 'paper'), 'utf8'))
   t.equal(toHex(signingPairOf(ciphers, secretKey).publicKey), network)
 })
+
+t.test('a list with a replaced device opens', async (t) => {
+  const folder = newFolder(t)
+  const sample = new URL('../../../fixtures/samples/devices-replaced', import.meta.url)
+  cpSync(sample, folder, { recursive: true })
+  const lyre = createLyre({ networkKey: join(folder, 'network'), interface: '127.0.0.1' })
+  t.match(devices(lyre).list(), {
+    devices: [{ name: 'door', roles: ['door'] }, { name: 'laptop' }],
+    revoked: [{ name: 'door', isReplaced: true }],
+  })
+})

@@ -32,3 +32,23 @@ t.test('a file of version 1 opens, and another node accepts its signatures', asy
   t.ok(kept.entries('card/17')[0].expiresInMs > 0)
   t.notOk(holder.problems().some(({ code }) => code.startsWith('map-')))
 })
+
+t.test('a folder that has been in two networks shows each one its own entries', async (t) => {
+  const folder = newFolder(t)
+  const sample = new URL('../../../fixtures/samples/maps-moved', import.meta.url)
+  cpSync(sample, folder, { recursive: true })
+  const options = { interface: '127.0.0.1', beaconPort: await freePort() }
+  const cardsIn = async (network) => {
+    const networkKey = join(folder, network)
+    const holder = createLyre({ ...options, networkKey, state: join(folder, 'state') })
+    try {
+      const map = await openMap(holder, 'doors', { findMs: 0 })
+      return map.entries('card/*').map(({ key }) => key)
+    } finally {
+      await holder.stop()
+    }
+  }
+
+  t.same(await cardsIn('bench'), ['card/test'])
+  t.same(await cardsIn('site'), ['card/17'])
+})
