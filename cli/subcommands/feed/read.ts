@@ -3,7 +3,13 @@
 import type { Writable } from 'node:stream'
 import { valueToJson } from '../../../json/data.ts'
 import { formatLine } from '../../../json/event-lines.ts'
-import { type FeedEntry, type FeedGap, openFeed } from '../../../src/libraries/feeds/index.ts'
+import { UsageError } from '../../../src/index.ts'
+import {
+  type FeedEntry,
+  type FeedGap,
+  openFeed,
+  type ReadOptions,
+} from '../../../src/libraries/feeds/index.ts'
 import { integer } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
@@ -25,6 +31,7 @@ interface ReadSettings extends FeedSettings {
   readonly idle?: number
   readonly from?: string
   readonly peek?: true
+  readonly revoked?: ReadOptions['revoked']
   /** Milliseconds. */
   readonly orderWait?: number
 }
@@ -45,6 +52,7 @@ export function declareRead(subcommand: Subcommand): void {
     ['--idle <duration>', 'end when all have answered and no entry came for this time', parseWait],
     ['--from <place>', 'move the position to start, now, or the id of an entry', String],
     ['--peek', 'only look, and leave the position as it is'],
+    ['--revoked <action>', 'show or skip the entries of revoked devices', parseRevoked],
     ['--order-wait <duration>', 'then read on behind entries of absent nodes', parseWait],
     KEEPER_FLAG,
   ]).addHelpText(
@@ -54,19 +62,30 @@ Each line has the writer's time, its name and the value. The next call with the
 same --state goes on behind the last line that was written. After a crash, some
 lines may come again: --json has an id by which you recognise them.
 
+Without --revoked, it skips the entries of revoked devices, and exits with 1 if
+there were any.
+
 Examples:
   lyre feed read farm --state logger
   lyre feed read farm --state logger --idle 5s --order-wait 10s --json
   lyre feed read farm --state logger --peek --from start --count 10
   lyre feed read farm --state logger --from now --count 0
-  lyre feed read farm --memory`,
+  lyre feed read farm --memory
+  lyre feed read audit --memory --peek --idle 3s --revoked show`,
   )
   subcommand.setAction(read)
+}
+
+function parseRevoked(text: string): ReadOptions['revoked'] {
+  if (text === 'show' || text === 'skip') return text
+  throw new UsageError('It has to be show or skip.')
 }
 
 function read(settings: ReadSettings, io: ProcessIo, name: string): Promise<number> {
   const { count, json, from, orderWait: orderWaitMs } = settings
   const { idle: idleMs = count === 0 ? 1 : undefined } = settings
+  // --count 0 has to stop at the first entry, even one of a revoked device.
+  const revoked = count === 0 ? 'show' : settings.revoked
   return visitFeeds(settings, io, async ({ lyre, signal, printJson, warn }) => {
     await lyre.start({ signal })
     const feed = await openFeed(lyre, name, feedOptions(settings))
@@ -75,6 +94,12 @@ function read(settings: ReadSettings, io: ProcessIo, name: string): Promise<numb
       warn(`${entries} of ${sanitize(writer)} will never arrive: ${CAUSES[cause]}`)
       printJson({ event: 'gap', time: Date.now(), feed: name, writer, count, cause })
     })
+    let hasWithheld = false
+    feed.on('withheld', (withheld) => {
+      hasWithheld = true
+      printJson({ event: 'withheld', time: Date.now(), feed: name, ...withheld })
+    })
+
     const ending = new AbortController()
     const end = () => ending.abort()
     const mayTake = settings.name === undefined && !settings.peek && !settings.memory
@@ -84,7 +109,13 @@ function read(settings: ReadSettings, io: ProcessIo, name: string): Promise<numb
         `the position in --state belongs to ${sanitize(owner)}, so this call only looks; add --name ${sanitize(owner)} to move it`,
       )
     }
-    const options = { from, orderWaitMs, idleMs, peek: settings.peek ?? owner !== undefined }
+    const options = {
+      from,
+      orderWaitMs,
+      idleMs,
+      revoked,
+      peek: settings.peek ?? owner !== undefined,
+    }
     let writtenCount = 0
     const printEntry = async (entry: FeedEntry) => {
       if (count === 0) throw ENOUGH
@@ -99,6 +130,7 @@ function read(settings: ReadSettings, io: ProcessIo, name: string): Promise<numb
     } finally {
       await feed.close()
     }
+    if (hasWithheld && revoked === undefined) return 1
     return count === 0 && owner !== undefined ? 1 : 0
   })
 }
@@ -121,14 +153,18 @@ function write(output: Writable, text: string, signal: AbortSignal): Promise<voi
   })
 }
 
-function jsonOf(feed: string, { id, writer, to, writtenAt, ageMs, value }: FeedEntry): string {
-  const entry = { feed, id, writer, to, writtenAt, ageMs, value: valueToJson(value) }
+function jsonOf(
+  feed: string,
+  { id, writer, to, writtenAt, ageMs, isRevoked, value }: FeedEntry,
+): string {
+  const entry = { feed, id, writer, to, writtenAt, ageMs, isRevoked, value: valueToJson(value) }
   return formatLine({ event: 'entry', time: Date.now(), ...entry })
 }
 
 /** Formats an entry with its full value. Nothing is truncated, because each entry is printed only once. */
-function lineOf({ writtenAt, writer, value }: FeedEntry): string {
+function lineOf({ writtenAt, writer, isRevoked, value }: FeedEntry): string {
   const isPlain = typeof value === 'string' && !/[\n\r]/.test(value)
   const shown = isPlain ? `${value}\n` : `${JSON.stringify(valueToJson(value))}\n`
-  return `${new Date(writtenAt).toJSON()}  ${sanitize(writer)}  ${shown}`
+  const mark = isRevoked ? ' (revoked)' : ''
+  return `${new Date(writtenAt).toJSON()}  ${sanitize(writer)}${mark}  ${shown}`
 }

@@ -81,7 +81,7 @@ export class Authority {
     return author
   }
 
-  /** The name of the device that has written a log, if it is revoked and was not replaced. Readers get none of its entries. */
+  /** The name of the device that has written a log, if it is revoked and was not replaced. */
   revokedAuthorOf({ origin, writer }: Pick<HeldLog, 'origin' | 'writer'>): string | undefined {
     const { rights } = this
     if (!rights.hasDevices || rights.formers.size === 0) return undefined

@@ -47,8 +47,9 @@ export async function saveFeedWith(
     from: true,
     orderWaitMs: true,
     idleMs: true,
+    revoked: true,
   })
-  const { to, bytesMax, signal, from, orderWaitMs, idleMs } = options
+  const { to, bytesMax, signal, from, orderWaitMs, idleMs, revoked } = options
   if (typeof to !== 'string' || to === '') throw new UsageError('saveFeed() needs a folder in to')
   if (bytesMax !== undefined) checkNumber('bytesMax', bytesMax, { min: BYTES_MIN })
   const folder = lyre.disk.path.resolve(to)
@@ -67,7 +68,7 @@ export async function saveFeedWith(
     feed.on?.('gap', handleGap)
     await feed.read(
       handlerOf((entries) => archive.save(entries)),
-      { signal, from, orderWaitMs, idleMs },
+      { signal, from, orderWaitMs, idleMs, revoked },
     )
     await archive.save([])
   } finally {
@@ -213,8 +214,8 @@ function writerOf(line: string): string {
   }
 }
 
-function recordOf({ id, writer, writtenAt, value }: FeedEntry): object {
-  if (!(value instanceof Uint8Array)) return { id, writer, writtenAt, value }
+function recordOf({ id, writer, writtenAt, value, isRevoked }: FeedEntry): object {
+  if (!(value instanceof Uint8Array)) return { id, writer, writtenAt, isRevoked, value }
   const base64 = btoa(Array.from(value, (byte) => String.fromCharCode(byte)).join(''))
-  return { id, writer, writtenAt, value: { base64 } }
+  return { id, writer, writtenAt, isRevoked, value: { base64 } }
 }

@@ -31,6 +31,7 @@ import type {
   FeedGap,
   FeedStatus,
   FeedWaitOptions,
+  FeedWithheld,
   ReadOptions,
 } from './types.ts'
 
@@ -67,7 +68,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
   #ending: Promise<void> | undefined
 
   constructor({ peers, position, calls, release, ...base }: Opening) {
-    super(base.scope.lyre, 'a feed', { gap: true })
+    super(base.scope.lyre, 'a feed', { gap: true, withheld: true })
     const { scope } = base
     const { clock } = scope.lyre
     this.name = base.reports.feed
@@ -168,7 +169,8 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     const { links, authority } = this.#context
     links.followName()
     const gap = (gap: FeedGap): void => void this.emit('gap', gap)
-    const handlers = { entry: handler, gap, calls: this.#calls }
+    const withheld = (skipped: FeedWithheld): void => void this.emit('withheld', skipped)
+    const handlers = { entry: handler, gap, withheld, calls: this.#calls }
     const reading = new Reading(this.#context, this.#file, handlers, settings)
     this.#reading = reading
     this.#exchange.setReader(reading.pulling)

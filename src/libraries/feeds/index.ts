@@ -23,6 +23,7 @@ export type {
   FeedOptions,
   FeedStatus,
   FeedWaitOptions,
+  FeedWithheld,
   PeerFeedStatus,
   ReadOptions,
   SaveFeedOptions,

@@ -103,14 +103,24 @@ export interface ReadSettings extends Omit<ReadOptions, 'from'> {
 
 /** @throws UsageError if an option of read() is wrong. */
 export function readSettingsOf(lyre: Lyre, options: ReadOptions): ReadSettings {
-  const names = { signal: true, from: true, peek: true, orderWaitMs: true, idleMs: true } as const
+  const names = {
+    signal: true,
+    from: true,
+    peek: true,
+    revoked: true,
+    orderWaitMs: true,
+    idleMs: true,
+  } as const
   warnOfUnknownOptions(lyre, 'read()', options, names)
-  const { from, peek = false, orderWaitMs, idleMs } = options
+  const { from, peek = false, revoked = 'skip', orderWaitMs, idleMs } = options
   checkType('peek', peek, 'boolean')
+  if (revoked !== 'show' && revoked !== 'skip') {
+    throw new UsageError(`revoked is 'show' or 'skip', not ${shown(revoked)}`)
+  }
   for (const [name, ms] of Object.entries({ orderWaitMs, idleMs })) {
     if (ms !== undefined && ms !== Number.POSITIVE_INFINITY) checkNumber(name, ms, { min: 0 })
   }
-  const rest = { signal: checkSignal(options.signal), peek, orderWaitMs, idleMs }
+  const rest = { signal: checkSignal(options.signal), peek, revoked, orderWaitMs, idleMs }
   if (from === undefined || from === 'start' || from === 'now') return { ...rest, from }
   if (typeof from === 'string' && ID.test(from)) return { ...rest, from: parseId(from) }
   throw new UsageError(`from (--from) is start, now, or the id of an entry, not ${shown(from)}`)

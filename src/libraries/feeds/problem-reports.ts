@@ -154,13 +154,20 @@ export class Reports {
     this.#scope.lose('feed-gap', count, textOf, { subject: this.feed, topic })
   }
 
-  /** The reader skips an entry of a revoked device. */
+  /** The read position moves past an entry of a revoked device. */
   handleWithheld(device: string): void {
-    const textOf = (sum: number): string =>
-      `the reader of the feed ${this.feed} skips the entries of ${device}, because that device is revoked: ${sum} so far. If a device has only broken, use lyre pair --as NAME --replace`
+    const textOf = (sum: number): string => this.#describeWithheld(device, sum)
     const topic = `${this.feed} ${device}`
-    this.#scope.emitWarning('feed-withheld', textOf(1), { topic })
     this.#scope.lose('feed-withheld', 1, textOf, { subject: this.feed, topic, severity: 'warning' })
+  }
+
+  /** @param count how many entries of the revoked device this read() has skipped. */
+  warnOfWithheld(device: string, count: number): void {
+    this.#scope.emitWarning('feed-withheld', this.#describeWithheld(device, count))
+  }
+
+  #describeWithheld(device: string, count: number): string {
+    return `the reader of the feed ${this.feed} skips the entries of ${device}, because that device is revoked: ${count} so far. To see them, add --revoked show --peek --from start to lyre feed read, or pass { revoked: 'show', peek: true, from: 'start' } to read()`
   }
 
   /** The reader skips an entry that its `schema` refuses. */

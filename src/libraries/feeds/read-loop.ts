@@ -29,7 +29,8 @@ import { Pulling } from './fetch-driver.ts'
 import { formatId, type ReadSettings, valueOfEntry } from './options.ts'
 import type { PositionFile } from './position-file.ts'
 import { Seeking } from './start-position.ts'
-import type { FeedEntry, FeedGap } from './types.ts'
+import type { FeedEntry, FeedGap, FeedWithheld } from './types.ts'
+import { WithheldEntries } from './withheld-entries.ts'
 
 /** How often to yield to the event loop. Otherwise a blocking handler would starve heartbeats, signals and saves during a backlog. */
 const YIELD_MS = 20
@@ -43,6 +44,7 @@ const TRANSIENT_MAX = 1_024
 export interface ReadingHandlers {
   readonly entry: (entry: FeedEntry) => unknown
   readonly gap: (gap: FeedGap) => void
+  readonly withheld: (withheld: FeedWithheld) => void
   readonly calls: HandlerCalls
 }
 
@@ -58,6 +60,8 @@ export class Reading {
   readonly #handlers: ReadingHandlers
   readonly #calls: CallStore
   readonly #idleMs: number
+  readonly #showsRevoked: boolean
+  readonly #withheld: WithheldEntries
   /** Entries for this reader that were skipped as expired or unreadable. They are still reported as fetched. */
   readonly #useless = new WeakMap<RemoteLog, readonly Range[]>()
   /** The origins whose writers have no disk. */
@@ -75,7 +79,7 @@ export class Reading {
     context: FeedContext,
     file: PositionFile,
     handlers: ReadingHandlers,
-    { from, peek, orderWaitMs, idleMs = Number.POSITIVE_INFINITY }: ReadSettings,
+    { from, peek, revoked, orderWaitMs, idleMs = Number.POSITIVE_INFINITY }: ReadSettings,
   ) {
     const { clock, links, authority } = context
     this.#context = context
@@ -88,6 +92,12 @@ export class Reading {
     this.#handlers = handlers
     this.#calls = handlers.calls()
     this.#idleMs = idleMs
+    this.#showsRevoked = revoked === 'show'
+    this.#withheld = new WithheldEntries(context, {
+      isPeek: peek === true,
+      isBusy: () => this.pulling.puller.isBusy(clock.uptime()),
+      onWithheld: handlers.withheld,
+    })
     this.#handledAt = clock.now()
     this.#seeking = new Seeking({ bookmark, position, clock }, from, () => this.#file?.saveAll())
     this.pulling = new Pulling(context, {
@@ -156,6 +166,7 @@ export class Reading {
       this.#calls.disable()
       searching.abort()
       for (const timer of [seekTimer, idleTimer]) timer.close()
+      this.#withheld.report()
     }
     if (unfound === undefined) return
     const doubt = this.#doubt
@@ -327,7 +338,10 @@ export class Reading {
     this.#context.reports.reads.advance()
   }
 
-  /** Undefined if the entry has expired, is unreadable or invalid, or its writer is revoked. @throws UsageError if the validator fails. */
+  /**
+   * Undefined if the entry has expired, or is unreadable, invalid or withheld.
+   * @throws UsageError if the validator fails.
+   */
   #entryOf(
     { remote }: Delivery,
     { epoch, writtenAt, age, writer = remote.log.writer }: Batch,
@@ -337,16 +351,18 @@ export class Reading {
   ): FeedEntry | undefined {
     const { reports, authority } = this.#context
     const { to, expiresMs } = entry
-    const revoked = authority.revokedAuthorOf(remote.log)
-    if (revoked !== undefined) {
-      reports.handleWithheld(revoked)
-      return undefined
-    }
     const ageMs = age.isExact ? Math.round(age.ms + agedMs) : undefined
     if (expiresMs !== undefined && (ageMs === undefined || ageMs > expiresMs)) {
       reports.entries.expired++
       return undefined
     }
+
+    const revoked = authority.revokedAuthorOf(remote.log)
+    if (revoked !== undefined && !this.#showsRevoked) {
+      this.#withheld.add(revoked)
+      return undefined
+    }
+
     const value = valueOfEntry(entry)
     if (value === undefined) {
       reports.refuse(writer, 'an entry is not JSON')
@@ -354,7 +370,10 @@ export class Reading {
     }
     const id = formatId({ epoch, number, to })
     const valid = this.#context.settings.validators?.validate(`the entry ${id}`, value) ?? { value }
-    if ('value' in valid) return { id, writer, value: valid.value, to, writtenAt, ageMs }
+    if ('value' in valid) {
+      const given = { id, writer, value: valid.value, to, writtenAt, ageMs }
+      return revoked === undefined ? given : { ...given, isRevoked: true }
+    }
     if (valid.isUndecided) throw new UsageError(valid.failure)
     reports.handleInvalid(writer, valid.failure)
     return undefined

@@ -51,6 +51,11 @@ export interface ReadOptions {
   /** Leaves the saved position as it is, and confirms no entry. Default: false. */
   readonly peek?: boolean | undefined
   /**
+   * With `show`, the handler also gets the entries of revoked devices, marked with `isRevoked`.
+   * A thief may have written them. Default: `skip`, which reports them as `withheld`.
+   */
+  readonly revoked?: 'show' | 'skip' | undefined
+  /**
    * How long to wait for missing entries that no present node has, in milliseconds. After that, their writer's later entries are delivered
    * first, and the missing ones follow when they turn up. Default: forever, which keeps the order.
    */
@@ -79,10 +84,13 @@ export interface FeedEntry<Value = unknown> {
   readonly writtenAt: number
   /** How long ago it was appended. Undefined if a machine that held it has rebooted since. */
   readonly ageMs: number | undefined
+  /** Set if the writer's device is revoked. Only `revoked: 'show'` delivers such entries. */
+  readonly isRevoked?: true
 }
 
 /** The options of saveFeed(). */
-export interface SaveFeedOptions extends Pick<ReadOptions, 'from' | 'orderWaitMs' | 'idleMs'> {
+export interface SaveFeedOptions
+  extends Pick<ReadOptions, 'from' | 'orderWaitMs' | 'idleMs' | 'revoked'> {
   /** The output folder, which is created if needed. Each feed needs its own. */
   readonly to: string
   /** The oldest file is deleted beyond this total size. At least 64 KiB. Saved in the folder until you pass another. Default: 64 MiB. */
@@ -99,9 +107,18 @@ export interface FeedGap {
   readonly cause: 'retention' | 'damage'
 }
 
+/** Entries that this reader has skipped, because the device that wrote them is revoked. */
+export interface FeedWithheld {
+  /** The name of the device. */
+  readonly device: string
+  /** How many entries the reader has skipped since the last event for this device. */
+  readonly count: number
+}
+
 /** The handler of each event, for `feed.on(type, handler)`. */
 export interface FeedEvents {
   gap: (gap: FeedGap) => void
+  withheld: (withheld: FeedWithheld) => void
 }
 
 /** The status of a feed on one node. */

@@ -8,8 +8,10 @@ import t from 'tap'
 import { call } from '../../../cli/program.ts'
 import { Simulation } from '../../../sim/index.ts'
 import { UsageError } from '../../../src/index.ts'
+import { devices } from '../../../src/libraries/devices/index.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import { callCommand, lyre, network } from '../../support/command.ts'
+import { simulatedDevices } from '../../support/devices.ts'
 
 const STATE = ['--state', '/state']
 
@@ -279,4 +281,38 @@ t.test('read without --name goes on with the sample of its position', async (t) 
   const args = ['feed', 'read', 'farm', '--count', '1', ...STATE]
   const result = await lyre(args, { simulation: on('cron') })
   t.same([valuesOf(result), result.errors], [['new'], ''])
+})
+
+t.test('read fails if it leaves out a revoked writer, unless --revoked chooses', async (t) => {
+  const { simulation, on } = simulate(t)
+  const machines = await simulatedDevices(simulation)
+  machines.admit('door')
+  machines.admit('desk')
+  const laptop = machines.node('laptop', { state: '/state' })
+  await simulation.runUntil(openFeed(laptop, 'farm', { keeper: true }))
+  const door = await simulation.runUntil(openFeed(machines.node('door'), 'farm', { memory: true }))
+  await simulation.runUntil(Promise.all([door.append(1), door.append(2), door.fetched()]))
+  await simulation.runUntil(machines.node('desk', { name: 'witness' }).start())
+  await simulation.runUntil(devices(laptop).revoke('door'))
+  const desk = on('desk')
+  desk.createLyre = (options) =>
+    machines.node('desk', { ...options, networkKey: machines.keyPathOf('desk') })
+  const read = (flags: string) =>
+    lyre(`feed read farm --idle 0 ${flags}`.split(' '), { simulation: desk })
+
+  t.match(await read('--memory --json'), {
+    code: 1,
+    text: /"withheld".*"device":"door","count":2/,
+    errors: /2 so far.*--revoked show/,
+  })
+  t.match(await read('--memory --revoked show --json'), { code: 0, text: '"isRevoked":true' })
+  t.match(await read('--memory --revoked yes'), { code: 2, errors: 'show or skip' })
+
+  t.match(await read('--state /state --revoked skip'), { code: 0, text: /^$/ })
+  t.match(await read('--state /state --from start --count 0'), { code: 0 })
+  t.match(await read('--state /state --revoked show'), {
+    code: 0,
+    lines: ['door (revoked)  1', 'door (revoked)  2'],
+    errors: /^$/,
+  })
 })

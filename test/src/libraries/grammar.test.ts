@@ -124,7 +124,7 @@ t.test('an unknown option or event gets the nearest name', async (t) => {
   t.same(warnings, [
     'a node never emits the event valeu; did you mean value?',
     'a map never emits the event change; the only event is conflict',
-    'a feed never emits the event entry; the only event is gap',
+    'a feed never emits the event entry; the events are gap, withheld',
   ])
 })
 

@@ -7,7 +7,7 @@ import { readerKeyOf } from '../../../../protocol/feeds/reader-ids.ts'
 import { devices } from '../../../../src/libraries/devices/index.ts'
 import { listFeeds, saveFeed } from '../../../../src/libraries/feeds/index.ts'
 import { simulatedDevices } from '../../../support/devices.ts'
-import { Farm } from './farm.ts'
+import { Farm, numbers } from './farm.ts'
 
 /** Each device has a role with its name. */
 async function farmOf(t, names, { enforce = true } = {}) {
@@ -237,6 +237,48 @@ t.test('a reader skips and reports what a keeper has of a revoked writer', async
   await farm.run(10_000)
   t.same(logger.values, ['pump'])
   t.match(textsOf(logger, 'feed-withheld'), [/entries of bed, because that device is revoked: 1/])
+})
+
+t.test('the history of a revoked writer is counted, and shown on request', async (t) => {
+  const { farm, owner, open } = await farmOf(t, ['door', 'nas', 'logger'])
+  const nas = await open('nas', { keeper: true })
+  await farm.until(owner.allow('nas', 'keep', 'farm'))
+  const door = await open('door')
+  await door.append('expired', { expiresMs: 1 })
+  await farm.until(Promise.all(numbers(1, 226).map(() => door.feed.append('x'.repeat(2_000)))))
+  await door.fetched()
+  await nas.append('mine')
+  await farm.until(owner.revoke('door'))
+  const logger = await open('logger')
+  const { lyre, feed } = logger
+  const events = []
+  feed.on('withheld', (event) => events.push(event))
+
+  const ending = new AbortController()
+  const peeking = feed.read(() => {}, { peek: true, signal: ending.signal })
+  await farm.run(10_000)
+  t.match(logger.warnings, { length: 1, 0: { text: /226 so far.*--revoked show/ } })
+  t.same(textsOf(logger, 'feed-withheld'), [], 'a peek loses nothing')
+  ending.abort()
+  await farm.until(peeking)
+  await farm.until(feed.read(() => {}, { idleMs: 0 }))
+  t.same(events, Array(2).fill({ device: 'door', count: 226 }))
+
+  const options = { to: '/saved', revoked: 'show', from: 'start', idleMs: 0 } as const
+  await farm.until(saveFeed(lyre, feed, options))
+  const text = Buffer.from(farm.disk('logger').readFile('/saved/00000001.ndjson')).toString()
+  const saved = text
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line))
+  t.same(saved.map(({ writer, isRevoked }) => `${writer} ${isRevoked}`).sort(), [
+    ...Array(226).fill('door true'),
+    'nas undefined',
+  ])
+  await t.rejects(
+    feed.read(() => {}, { revoked: true }),
+    /'show' or 'skip', not true/,
+  )
 })
 
 t.test('a feed waits neither for a revoked reader nor for a replaced one', async (t) => {
