@@ -77,6 +77,8 @@ export interface Hello {
   readonly isKeeper: boolean
   /** Whether the node keeps the feed in memory. */
   readonly isTransient?: boolean
+  /** Whether the node answers a QUERY. Earlier versions ignore it. */
+  readonly answersQueries?: boolean
 }
 
 /** Logs that are new or have changed, and the ids of those that are gone. */
@@ -118,10 +120,28 @@ export interface Done {
   readonly audience?: readonly Uuid[] | undefined
 }
 
-/** Any message of a feed. */
-export type FeedMessage = Hello | Have | Want | Answer | Done
+/** Asks which entries of an origin the readers with a name have handled. */
+export interface Query {
+  readonly type: 'query'
+  readonly origin: string
+  readonly name: string
+}
 
-const TYPES = ['hello', 'have', 'want', 'batch', 'done'] as const
+/** The answer to a QUERY. */
+export interface Handled extends Omit<Query, 'type'> {
+  readonly type: 'handled'
+  /** Whether the sender has an own log of the origin. */
+  readonly isWriter: boolean
+  /** The keys of the keepers that a writer has met. They may have further acknowledgements. */
+  readonly keepers: readonly string[]
+  readonly branchPositions: readonly BranchPosition[]
+}
+
+/** Any message of a feed. */
+export type FeedMessage = Hello | Have | Want | Answer | Done | Query | Handled
+
+const TYPES = ['hello', 'have', 'want', 'batch', 'done', 'query', 'handled'] as const
+const KEEPERS_MAX = 1_024
 const [IS_JSON, HAS_TO, EXPIRES] = [1, 2, 4]
 const [IS_EXACT, BEGINS, HAS_PARENT] = [1, 2, 4]
 const [IS_TRANSIENT, IS_FORGOTTEN, HAS_FOLDER] = [1, 2, 4]
@@ -132,7 +152,10 @@ export function encodeFeedMessage(message: FeedMessage): Uint8Array {
   switch (message.type) {
     case 'hello':
       writer.u8(
-        Number(message.isReader) | (Number(message.isKeeper) << 1) | (message.isTransient ? 4 : 0),
+        Number(message.isReader) |
+          (Number(message.isKeeper) << 1) |
+          (message.isTransient ? 4 : 0) |
+          (message.answersQueries ? 8 : 0),
       )
       writeNumber(writer, message.partBytesMax)
       break
@@ -157,6 +180,15 @@ export function encodeFeedMessage(message: FeedMessage): Uint8Array {
       writeAckTails(writer, [message.ack])
       if (message.audience)
         writeList(writer, message.audience, (_, it) => writer.bytes(uuidToBytes(it)))
+      break
+    case 'query':
+      writeName(writer.text1(message.name), message.origin)
+      break
+    case 'handled':
+      writeName(writer.text1(message.name), message.origin)
+      writer.u8(Number(message.isWriter))
+      writeList(writer, message.keepers, (_, keeper) => writer.text1(keeper))
+      writeBranchPositions(writer, message.branchPositions)
   }
   return writer.finish()
 }
@@ -174,7 +206,11 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
       const roles = reader.u8()
       const [isReader, isKeeper] = [(roles & 1) > 0, (roles & 2) > 0]
       const hello = { type, isReader, isKeeper, partBytesMax: readNumber(reader) }
-      return roles & 4 ? { ...hello, isTransient: true } : hello
+      return {
+        ...hello,
+        ...(roles & 4 ? { isTransient: true } : undefined),
+        ...(roles & 8 ? { answersQueries: true } : undefined),
+      }
     }
     case 'have': {
       const logs = readList(reader, HAVE_LOGS_MAX, readLog)
@@ -199,6 +235,17 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
       const audience = reader.left > 0 ? readList(reader, AUDIENCE_MAX, readUuid) : []
       return audience.length > 0 ? { ...done, audience } : done
     }
+    case 'query':
+      return { type, name: readText(reader), origin: readName(reader) }
+    case 'handled':
+      return {
+        type,
+        name: readText(reader),
+        origin: readName(reader),
+        isWriter: reader.u8() > 0,
+        keepers: readList(reader, KEEPERS_MAX, readText),
+        branchPositions: readBranchPositions(reader),
+      }
     default:
       return undefined
   }

@@ -27,6 +27,11 @@ export interface Sender {
 /** @returns the part of a message that the sender is authorized to send, with verified names. */
 export function admitMessage(sender: Sender, message: FeedMessage): FeedMessage | undefined {
   if (message.type === 'done') return admitAck(sender, message)
+  if (message.type === 'handled') {
+    // An answer makes a reader skip entries, so it needs the right to offer them (feeds.md 10.7).
+    const log = { origin: message.origin, isOwn: message.isWriter, ranges: [] }
+    return sender.allows('keep') || mayOffer(sender, log) ? message : undefined
+  }
   if (message.type === 'have') {
     const logs = message.logs
       .filter((log) => mayOffer(sender, log))

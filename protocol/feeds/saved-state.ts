@@ -3,6 +3,7 @@
 
 import { Reader, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
+import type { EpochRange } from './epoch-ranges.ts'
 import {
   type Ack,
   type HeldLog,
@@ -15,21 +16,25 @@ import {
 } from './feeds.ts'
 import {
   readBranchPositions,
+  readEpochRanges,
   readList,
   readName,
   readNumber,
   readText,
   writeBranchPositions,
+  writeEpochRanges,
   writeList,
   writeName,
   writeNumber,
 } from './field-codecs.ts'
 import type { BranchPosition } from './history-comparison.ts'
+import type { SavedAge } from './position-age.ts'
 
 const VERSION = 1
 const RULE = 'feeds.md 8.1'
 const ITEMS_MAX = 65_536
 const [HAS_START, IS_FORGOTTEN, HAS_TRANSIENT, HAS_COUNTS] = [1, 2, 4, 8]
+const HAS_AGE = 16
 
 /** The read position of a state folder under one node name. */
 export interface SavedPart {
@@ -49,6 +54,8 @@ export interface SavedPosition {
   /** The reader skips entries from before this instant. */
   readonly start: { readonly boot: string; readonly uptime: number } | undefined
   readonly isForgotten: boolean
+  /** Undefined if the reader skips no entries that others have handled (feeds.md 10.1). */
+  readonly age?: SavedAge | undefined
 }
 
 /** What a node remembers of other nodes. Each list has the oldest first. */
@@ -61,18 +68,19 @@ export interface SavedPeers {
 }
 
 /** Encodes a position. Earlier versions read its first part, and ignore the rest. */
-export function encodePosition({ parts, start, isForgotten }: SavedPosition): Uint8Array {
+export function encodePosition({ parts, start, isForgotten, age }: SavedPosition): Uint8Array {
   const writer = new Writer().u8(VERSION)
   writePart(writer, parts[0] as SavedPart)
   writeList(writer, parts.slice(1), writePart)
   for (const { skipped = [] } of parts) writeList(writer, skipped, (_, [to]) => writer.text1(to))
   const hasTransient = parts.some(({ transient = [] }) => transient.length > 0)
   const counts = parts.flatMap(({ skipped = [] }) => skipped.map(([, count]) => count))
-  const flags = (start ? HAS_START : 0) | (isForgotten ? IS_FORGOTTEN : 0)
+  const flags = (start ? HAS_START : 0) | (isForgotten ? IS_FORGOTTEN : 0) | (age ? HAS_AGE : 0)
   writer.u8(flags | (hasTransient ? HAS_TRANSIENT : 0) | (counts.length > 0 ? HAS_COUNTS : 0))
   if (start !== undefined) writeNumber(writer.text1(start.boot), start.uptime)
   if (hasTransient) for (const { transient = [] } of parts) writeList(writer, transient, writeName)
   for (const count of counts) writeNumber(writer, count)
+  if (age !== undefined) writeAge(writer, age)
   return writer.finish()
 }
 
@@ -95,7 +103,30 @@ export function decodePosition(bytes: Uint8Array): SavedPosition {
       ? { ...part, skipped: part.skipped?.map(([to]) => [to, readNumber(reader)]) }
       : part
   const isForgotten = (flags & IS_FORGOTTEN) > 0
-  return { parts: parts.map(withTransient).map(withCounts), start, isForgotten }
+  const position = { parts: parts.map(withTransient).map(withCounts), start, isForgotten }
+  return flags & HAS_AGE ? { ...position, age: readAge(reader) } : position
+}
+
+function writeAge(writer: Writer, { boot, uptime, ageMs, marks }: SavedAge): void {
+  writeNumber(writer.text1(boot), uptime)
+  writeNumber(writer, ageMs)
+  writeList(writer, marks, (_, [origin, mark]) => {
+    writeName(writer, origin)
+    writeEpochRanges(writer, [mark])
+  })
+}
+
+function readAge(reader: Reader): SavedAge {
+  const readMark = (): [string, EpochRange] => [
+    readName(reader),
+    readEpochRanges(reader)[0] as EpochRange,
+  ]
+  return {
+    boot: readText(reader),
+    uptime: readNumber(reader),
+    ageMs: readNumber(reader),
+    marks: readList(reader, ITEMS_MAX, readMark),
+  }
 }
 
 function writePart(writer: Writer, { name, skipped, origins }: SavedPart): void {

@@ -15,7 +15,7 @@ import { ArchiveIds } from './archive-ids.ts'
 import { loadLimit, saveLimit } from './archive-limit.ts'
 import { ArchiveLock } from './archive-lock.ts'
 import { handlerOf } from './bulk-handler.ts'
-import { parseId } from './options.ts'
+import { ARCHIVE_OPTIONS, parseId } from './options.ts'
 import { LineFiles } from './rotating-line-files.ts'
 import type { Feed, FeedEntry, FeedGap, SaveFeedOptions } from './types.ts'
 
@@ -68,7 +68,7 @@ export async function saveFeedWith(
     feed.on?.('gap', handleGap)
     await feed.read(
       handlerOf((entries) => archive.save(entries)),
-      { signal, from, orderWaitMs, idleMs, revoked },
+      { ...ARCHIVE_OPTIONS, signal, from, orderWaitMs, idleMs, revoked },
     )
     await archive.save([])
   } finally {

@@ -176,6 +176,8 @@ export class FeedConfirmations {
       }
     })
     if (outcome !== true) throw withSite(new DeliveryError(`the entry ${text} ${outcome}`), site)
+    // A successor of the reader relies on this acknowledgement (feeds.md 10.6).
+    if (id.to !== undefined) await this.#context.peerStates.save()
   }
 
   /** Registers a wait, to be polled when its entry has an outcome or has expired. @returns a function that unregisters it. */

@@ -1,7 +1,7 @@
 // Connects a `Puller` state machine to the peer links and the clock, and passes the fetched entries to a reader or a keeper.
 // Spec: feeds.md.
 
-import type { Answer, Have } from '../../../protocol/feeds/feeds.ts'
+import type { Answer, Handled, Have } from '../../../protocol/feeds/feeds.ts'
 import {
   Puller,
   type PullerOptions,
@@ -19,6 +19,8 @@ export class Pulling {
   readonly puller: Puller
   /** Called before the puller gets a HAVE. */
   onHave: (have: Have, member: Member) => void = () => {}
+  /** Called with each answer to a QUERY. */
+  onHandled: (answer: Handled, member: Member) => void = () => {}
   readonly #context: FeedContext
   readonly #timer: ResettableTimer
   /** The writers whose missing entries are currently reported as the problem `feed-waiting`. */
@@ -89,14 +91,14 @@ export class Pulling {
     }
   }
 
-  /** Waits for this time, or until end(). */
-  async pause(ms: number): Promise<void> {
+  /** Waits for this time, or until end(). @param isMet ends the wait early; proceed() checks it. */
+  async pause(ms: number, isMet = (): boolean => false): Promise<void> {
     let isOver = false
     const cancel = this.#context.clock.schedule(ms, () => {
       isOver = true
       this.#wake?.()
     })
-    while (!isOver && !this.#hasEnded) await this.#woken()
+    while (!isOver && !this.#hasEnded && !isMet()) await this.#woken()
     cancel()
   }
 

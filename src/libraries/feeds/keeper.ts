@@ -39,7 +39,7 @@ export class Keeper {
   }
 
   async #keep({ remote, batches, measuredAt }: Delivery): Promise<boolean> {
-    const { store, clock, reports } = this.#context
+    const { store, clock, reports, peerStates } = this.#context
     const { origin, writer } = remote.log
     const agedMs = Math.max(0, Math.round(clock.uptime() - measuredAt))
     const fresh = batches.flatMap((batch) =>
@@ -50,6 +50,7 @@ export class Keeper {
         },
       ),
     )
+    peerStates.expectAcks(origin, fresh)
     try {
       await Promise.all(fresh.map((batch) => store.keep(origin, batch.writer ?? writer, batch)))
       for (const { entries } of fresh) reports.entries.kept += entries.length

@@ -5,7 +5,13 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { Announcer, type AnnouncerOptions } from '../../../protocol/feeds/announcer.ts'
 import { epochRangeOf } from '../../../protocol/feeds/batch.ts'
-import { CREDIT_BYTES, type Done, type Want, withinCredit } from '../../../protocol/feeds/feeds.ts'
+import {
+  CREDIT_BYTES,
+  type Done,
+  type Query,
+  type Want,
+  withinCredit,
+} from '../../../protocol/feeds/feeds.ts'
 import { tipOf } from '../../../protocol/feeds/history-comparison.ts'
 import {
   FetchProgress,
@@ -14,6 +20,7 @@ import {
 } from '../../../protocol/feeds/pending-fetches.ts'
 import type { ResettableTimer } from '../kit.ts'
 import type { FeedContext } from './context.ts'
+import { answerQuery } from './handled-entries.ts'
 import type { Member } from './peer-links.ts'
 import type { Excerpt } from './store/types.ts'
 
@@ -26,6 +33,8 @@ export class FeedHolder {
   readonly #timer: ResettableTimer
   /** The peers whose answers are being read from the store. Each gets one answer at a time, to bound memory use. */
   readonly #serving = new Set<Uuid>()
+  /** The unanswered QUERY of each peer. */
+  readonly #queries = new Map<Uuid, Query>()
   /** The last WANT per own log from each keeper that lacks the right `keep`. Kept to count as progress if it gets the right. */
   readonly #uncounted = new Map<Uuid, Map<string, Want>>()
 
@@ -88,6 +97,11 @@ export class FeedHolder {
     void this.#serve(uuid)
   }
 
+  handleQuery({ uuid }: Member, query: Query): void {
+    this.#queries.set(uuid, query)
+    void this.#serve(uuid)
+  }
+
   /** The list of devices has changed. */
   handleList(): void {
     for (const { uuid, name } of this.#context.links.members) {
@@ -104,6 +118,7 @@ export class FeedHolder {
 
   handleExit(peer: Uuid): void {
     this.#uncounted.delete(peer)
+    this.#queries.delete(peer)
     this.#wants.handleExit(peer)
     this.#announcer.handleExit(peer)
   }
@@ -141,6 +156,13 @@ export class FeedHolder {
     const { scope, links, clock } = this.#context
     this.#serving.add(peer)
     while (!scope.isClosed && links.isFree(peer)) {
+      const query = this.#queries.get(peer)
+      if (query !== undefined) {
+        this.#queries.delete(peer)
+        links.send(peer, await answerQuery(this.#context, query))
+        continue
+      }
+
       const want = this.#wants.take(peer)
       if (want === undefined) break
       const { epochRange, batches } = await this.#read(want)
@@ -156,10 +178,12 @@ export class FeedHolder {
 
   /** Reads the answer to a WANT. If the disk fails, the answer is empty, so that the puller asks another holder. */
   async #read({ log, from, credit }: PendingWant): Promise<Excerpt> {
-    const { scope, store, reports } = this.#context
+    const { scope, store, reports, peerStates } = this.#context
     try {
       if (credit === 0) return { epochRange: await store.epochRangeAt(log, from), batches: [] }
       const { batches } = await store.read(log, from, Math.min(credit, CREDIT_BYTES))
+      const origin = store.logs().find(({ id }) => id === log)?.origin
+      if (origin !== undefined) peerStates.expectAcks(origin, batches)
       return { epochRange: undefined, batches: withinCredit(batches, credit) }
     } catch (error) {
       const text = `the feed ${reports.feed} cannot read its entries: ${(error as Error).message}`

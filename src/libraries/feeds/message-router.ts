@@ -141,6 +141,13 @@ export class Exchange {
         if (peerStates.handleDone(message)) this.handleAcks()
         else if (message.audience !== undefined) this.holder.announce()
         break
+      case 'query':
+        this.holder.handleQuery(member, message)
+        break
+      case 'handled':
+        this.#reader?.onHandled(message, member)
+        this.#reader?.proceed()
+        break
       default:
         this.#reader?.handleMessage(member, message)
         if (!isSelf) this.#keeper?.pulling.handleMessage(member, message)

@@ -99,7 +99,14 @@ export function settingsOf(lyre: Lyre, name: string, options: FeedOptions): Feed
 /** The options of read(), after their checks. */
 export interface ReadSettings extends Omit<ReadOptions, 'from'> {
   readonly from: 'start' | 'now' | EntryId | undefined
+  /** See `ARCHIVE_OPTIONS`. */
+  readonly isArchive: boolean
 }
+
+const IS_ARCHIVE = Symbol('isArchive')
+
+/** Marks the read() of saveFeed(), which also takes entries that earlier readers have handled. */
+export const ARCHIVE_OPTIONS: object = { [IS_ARCHIVE]: true }
 
 /** @throws UsageError if an option of read() is wrong. */
 export function readSettingsOf(lyre: Lyre, options: ReadOptions): ReadSettings {
@@ -120,7 +127,15 @@ export function readSettingsOf(lyre: Lyre, options: ReadOptions): ReadSettings {
   for (const [name, ms] of Object.entries({ orderWaitMs, idleMs })) {
     if (ms !== undefined && ms !== Number.POSITIVE_INFINITY) checkNumber(name, ms, { min: 0 })
   }
-  const rest = { signal: checkSignal(options.signal), peek, revoked, orderWaitMs, idleMs }
+  const isArchive = IS_ARCHIVE in options
+  const rest = {
+    signal: checkSignal(options.signal),
+    peek,
+    isArchive,
+    revoked,
+    orderWaitMs,
+    idleMs,
+  }
   if (from === undefined || from === 'start' || from === 'now') return { ...rest, from }
   if (typeof from === 'string' && ID.test(from)) return { ...rest, from: parseId(from) }
   throw new UsageError(`from (--from) is start, now, or the id of an entry, not ${shown(from)}`)

@@ -37,6 +37,8 @@ export interface Member extends Pick<Hello, 'isReader' | 'isKeeper'> {
   readonly key: string
   /** See `Hello`. */
   readonly isTransient: boolean
+  /** See `Hello`. */
+  readonly answersQueries: boolean
 }
 
 /** The callbacks from the links to their feed. A member is a node that has sent HELLO. */
@@ -88,7 +90,15 @@ export class Links {
     this.#authority = authority
     this.#handlers = handlers
     const { uuid, name, limits } = lyre
-    this.#self = { uuid, name, key: keyOf(lyre), isReader: false, isKeeper: false, isTransient }
+    this.#self = {
+      uuid,
+      name,
+      key: keyOf(lyre),
+      isReader: false,
+      isKeeper: false,
+      isTransient,
+      answersQueries: true,
+    }
     const capacity = Math.min(limits.messageBytesMax - HEADER_BYTES_MAX, limits.queueBytesMax / 4)
     this.#partBytesMax = Math.max(PART_BYTES_MIN, Math.floor(Math.min(PART_BYTES_MAX, capacity)))
     this.#slowPeers = scope.slowPeers((uuid) => this.#proceed(uuid))
@@ -168,7 +178,14 @@ export class Links {
 
   #greet(uuid: Uuid): void {
     const [{ isReader, isKeeper, isTransient }, partBytesMax] = [this.#self, this.#partBytesMax]
-    this.send(uuid, { type: 'hello', isReader, isKeeper, isTransient, partBytesMax })
+    this.send(uuid, {
+      type: 'hello',
+      isReader,
+      isKeeper,
+      isTransient,
+      answersQueries: true,
+      partBytesMax,
+    })
   }
 
   #write(uuid: Uuid, { parts }: Link): void {
@@ -199,9 +216,23 @@ export class Links {
     }
     message &&= this.#authority.admit(peer, message)
     if (message?.type === 'hello') {
-      const { isReader, isKeeper, isTransient = false, partBytesMax } = message
+      const {
+        isReader,
+        isKeeper,
+        isTransient = false,
+        answersQueries = false,
+        partBytesMax,
+      } = message
       const { uuid, name } = peer
-      link.member = { uuid, name, key: keyOf(peer), isReader, isKeeper, isTransient }
+      link.member = {
+        uuid,
+        name,
+        key: keyOf(peer),
+        isReader,
+        isKeeper,
+        isTransient,
+        answersQueries,
+      }
       link.partBytes = Math.max(PART_BYTES_MIN, Math.min(this.#partBytesMax, partBytesMax))
     }
     if (message && link.member) this.#handlers.message(link.member, message)

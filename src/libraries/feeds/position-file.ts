@@ -3,6 +3,7 @@
 
 import { NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import type { Ack } from '../../../protocol/feeds/feeds.ts'
+import { type Instant, PositionAge } from '../../../protocol/feeds/position-age.ts'
 import { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
 import { matchesReader, readerKeyOf } from '../../../protocol/feeds/reader-ids.ts'
 import {
@@ -21,6 +22,8 @@ const SAVE_MS = 5_000
 /** The read position in one feed, which persists across calls of read(). */
 export class PositionFile {
   readonly bookmark: Bookmark
+  /** Undefined if the reader also gets the entries that others have handled under its name. */
+  age: PositionAge | undefined
   readonly #context: FeedContext
   readonly #saved: () => void
   readonly #timer: ResettableTimer
@@ -38,6 +41,7 @@ export class PositionFile {
   constructor(context: FeedContext, loaded: SavedPosition | undefined, saved: () => void) {
     this.bookmark = new Bookmark(loaded)
     this.#context = context
+    this.age = loaded?.age && new PositionAge(this.#now, loaded.age)
     this.#saved = saved
     this.#timer = context.scope.timer(() => void this.save(false))
     this.#issue(this.#takeAcks(true))
@@ -56,6 +60,8 @@ export class PositionFile {
     const { key } = this.#context.links.self
     const [latest] = bookmark.parts
     const hasChanged = bookmark.isForgotten || latest?.name !== key
+    if (latest?.name !== key && !this.#context.settings.memory)
+      this.age = new PositionAge(this.#now)
     bookmark.use(key)
     if (hasChanged) this.saveAll()
   }
@@ -79,7 +85,10 @@ export class PositionFile {
     const acks = this.#takeAcks(this.#isRenewed)
     const isDue = acks.length > 0 || this.#isUnsaved || this.#isRenewed
     const saved = isDue && !this.#isClosed ? this.bookmark.saved : undefined
-    if (saved !== undefined) this.#saving = this.#write(encodePosition(saved), acks, isUrgent)
+    if (saved !== undefined) {
+      const age = this.age?.savedAt(this.#now.uptime)
+      this.#saving = this.#write(encodePosition({ ...saved, age }), acks, isUrgent)
+    }
     return this.#saving
   }
 
@@ -88,6 +97,11 @@ export class PositionFile {
     const saving = this.save()
     this.#isClosed = true
     await saving
+  }
+
+  get #now(): Instant {
+    const { clock } = this.#context
+    return { boot: clock.bootId(), uptime: Math.floor(clock.uptime()) }
   }
 
   async #write(state: Uint8Array, acks: readonly Ack[], isUrgent: boolean): Promise<void> {

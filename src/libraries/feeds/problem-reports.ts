@@ -170,6 +170,26 @@ export class Reports {
     return `the reader of the feed ${this.feed} skips the entries of ${device}, because that device is revoked: ${count} so far. To see them, add --revoked show --peek --from start to lyre feed read, or pass { revoked: 'show', peek: true, from: 'start' } to read()`
   }
 
+  /** The reader has skipped entries that an earlier reader with its name has handled. */
+  handleAlreadyDelivered(name: string, count: number): void {
+    const textOf = (sum: number): string =>
+      `the reader of the feed ${this.feed} has skipped ${sum} ${sum === 1 ? 'entry' : 'entries'} for ${name} that an earlier reader of that name has handled. To see skipped entries, read with peek and from: 'start' (--peek --from start)`
+    this.#scope.emitWarning('feed-already-delivered', textOf(count), { quietMs: 0 })
+    this.#scope.lose('feed-already-delivered', count, textOf, {
+      subject: this.feed,
+      severity: 'warning',
+    })
+  }
+
+  /** The reader takes an entry for its name without knowing whether it was delivered before. */
+  handleMayRepeat(name: string, missing: readonly string[]): void {
+    const nodes = missing.join(', ')
+    const text = `the reader of the feed ${this.feed} may repeat entries for ${name}, because it has no answer from ${nodes} about what was acknowledged under that name. Before you replace a reader, start its writers and keepers, with a Lyre later than 0.5.0`
+    const topic = `${this.feed} ${nodes}`
+    this.#scope.emitWarning('feed-may-repeat', text, { topic, quietMs: DAY_MS })
+    this.#scope.lose('feed-may-repeat', 1, () => text, { subject: this.feed, severity: 'warning' })
+  }
+
   /** The reader skips an entry that its `schema` refuses. */
   handleInvalid(writer: string, failure: string): void {
     const textOf = (sum: number): string =>

@@ -28,6 +28,7 @@ import type { CallStore, FeedContext, HandlerCalls } from './context.ts'
 import { Pulling } from './fetch-driver.ts'
 import { formatId, type ReadSettings, valueOfEntry } from './options.ts'
 import type { PositionFile } from './position-file.ts'
+import { type EarlierProgress, Predecessors } from './predecessors.ts'
 import { Seeking } from './start-position.ts'
 import type { FeedEntry, FeedGap, FeedWithheld } from './types.ts'
 import { WithheldEntries } from './withheld-entries.ts'
@@ -57,6 +58,7 @@ export class Reading {
   readonly #bookmark: Bookmark
   readonly #position: Position
   readonly #seeking: Seeking
+  readonly #predecessors: Predecessors
   readonly #handlers: ReadingHandlers
   readonly #calls: CallStore
   readonly #idleMs: number
@@ -79,12 +81,20 @@ export class Reading {
     context: FeedContext,
     file: PositionFile,
     handlers: ReadingHandlers,
-    { from, peek, revoked, orderWaitMs, idleMs = Number.POSITIVE_INFINITY }: ReadSettings,
+    {
+      from,
+      peek,
+      isArchive,
+      revoked,
+      orderWaitMs,
+      idleMs = Number.POSITIVE_INFINITY,
+    }: ReadSettings,
   ) {
     const { clock, links, authority } = context
     this.#context = context
     this.#file = peek ? undefined : file
     this.#file?.use()
+    if (!peek && (isArchive || from === 'start')) file.age = undefined
     const bookmark = peek ? new Bookmark(file.bookmark.saved) : file.bookmark
     const position = bookmark.use(links.self.key)
     this.#bookmark = bookmark
@@ -99,7 +109,10 @@ export class Reading {
       onWithheld: handlers.withheld,
     })
     this.#handledAt = clock.now()
-    this.#seeking = new Seeking({ bookmark, position, clock }, from, () => this.#file?.saveAll())
+    const age = this.#file?.age
+    this.#seeking = new Seeking({ bookmark, position, age, clock }, from, () =>
+      this.#file?.saveAll(),
+    )
     this.pulling = new Pulling(context, {
       isKeeper: false,
       orderWaitMs,
@@ -109,6 +122,7 @@ export class Reading {
       heldOf: (remote) => (peek ? [] : this.#heldOf(remote)),
       anchor: (origin, tip, finished) => position.anchor(origin, tip, finished),
     })
+    this.#predecessors = new Predecessors(context, this.pulling)
     position.watcher = {
       isPresent: (origin) => this.pulling.puller.isPresent(origin),
       authorOf: authority.rights.hasDevices ? (origin) => authority.authorOf(origin) : undefined,
@@ -165,6 +179,7 @@ export class Reading {
       this.#running = undefined
       this.#calls.disable()
       searching.abort()
+      this.#predecessors.close()
       for (const timer of [seekTimer, idleTimer]) timer.close()
       this.#withheld.report()
     }
@@ -228,7 +243,7 @@ export class Reading {
     this.#file?.saveSoon()
   }
 
-  /** @returns false if the list of devices no longer allows the rest of the delivery. */
+  /** @returns false if the rest has to be fetched again, or the list of devices forbids it. */
   async #read(delivery: ReceivedDelivery): Promise<boolean> {
     const { remote, measuredAt } = delivery
     const { clock, links, reports } = this.#context
@@ -237,6 +252,7 @@ export class Reading {
     const inBulk = await this.#passInBulk(delivery, formerBranchPositions)
     // uptime() queries the system each time, so it is called per entry only if the entry can expire.
     const offsetMs = clock.uptime() - clock.now()
+    let progress: EarlierProgress | undefined
     for (const { epochRange, epochRanges, batches } of runsOf(delivery)) {
       const finish = this.#position.open(origin, epochRanges, epochRange)
       if (this.#transient.has(origin)) this.#position.handleTransient(origin)
@@ -249,6 +265,15 @@ export class Reading {
         if (isOlder(batch, delivery.arrivedAt, this.#seeking.startAt)) {
           for (const before of upTo(batch.first - 1)) finish(before, true)
         }
+
+        let earlier: EarlierProgress | undefined
+        if (this.#mayBeDelivered(delivery, batch, epochRanges)) {
+          progress ??= await this.#predecessors.progressIn(remote.log)
+          if (progress === undefined) return false
+          earlier = progress
+        }
+        const delivered = earlier ? handledIn(earlier.branchPositions, epochRanges) : []
+
         for (const [index, entry] of batch.entries.entries()) {
           if (clock.now() >= this.#yieldAt) await this.#yieldToEventLoop()
           // Stop if reading has ended, unless the handler already got these entries in bulk, so that they must be marked as finished.
@@ -258,10 +283,18 @@ export class Reading {
           if (rangeAt(remote.finished, number)) continue
           const { to } = entry
           const isDue = this.#isDue(delivery, batch, entry, number, former)
+          if (to === links.self.name && rangeAt(delivered, number)) {
+            this.#predecessors.handleSkip()
+            finish({ first: number, last: number }, false)
+            this.#file?.saveSoon()
+            continue
+          }
+
           const now = entry.expiresMs === undefined ? clock.now() + offsetMs : clock.uptime()
           let given = inBulk?.get(number)
           if (isDue && inBulk === undefined) {
             given = this.#entryOf(delivery, batch, entry, number, now - measuredAt)
+            if (given?.to !== undefined) this.#predecessors.report(earlier?.missing)
             const result = given && this.#call(given)
             if (result !== undefined) await result
             this.#running = undefined
@@ -282,6 +315,19 @@ export class Reading {
     // Save the position now, because saveFeed() can no longer detect repeated entries once somebody moves its files away.
     if (inBulk !== undefined) await this.#file?.save([...inBulk.values()].some(({ to }) => to))
     return true
+  }
+
+  /** Whether an earlier reader of this name may have handled entries of a batch. */
+  #mayBeDelivered(
+    { remote, arrivedAt, measuredAt }: ReceivedDelivery,
+    batch: Batch,
+    epochRanges: readonly EpochRange[],
+  ): boolean {
+    const age = this.#file?.age
+    const { name } = this.#context.links.self
+    if (age === undefined || !batch.entries.some(({ to }) => to === name)) return false
+    if (isOlder(batch, arrivedAt, this.#seeking.startAt)) return false
+    return !age.markIfNew(remote.log.origin, epochRanges, batch, measuredAt)
   }
 
   #skip(to: string): void {

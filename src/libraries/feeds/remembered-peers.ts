@@ -1,11 +1,14 @@
 // Persists what a feed knows about other nodes: readers' acknowledgements, known keepers, and entries that writers declared gone.
 // Spec: feeds.md.
 
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { Acks } from '../../../protocol/feeds/acks.ts'
+import type { Batch } from '../../../protocol/feeds/batch.ts'
 import { admit, ExpectedReaders, NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import type { Ack, Done, Have } from '../../../protocol/feeds/feeds.ts'
 import { Losses } from '../../../protocol/feeds/lost-entries.ts'
+import { rangeAt } from '../../../protocol/feeds/ranges.ts'
 import { matchesReader, readerKeyOf, splitReaderKey } from '../../../protocol/feeds/reader-ids.ts'
 import {
   decodePeers,
@@ -27,6 +30,9 @@ import type { Store } from './store/types.ts'
 
 /** Save delays. Peers resend this state when they connect, so it is saved rarely, and more rarely with `syncMs`, to spare an SD card. */
 const [SOON_MS, SAVE_MS, SPARING_MS] = [2_000, 30_000, 300_000]
+/** The save delay for acknowledgements of addressed entries, which a broken card cannot resend. */
+const ADDRESSED_MS = 250
+const RECIPIENTS_MAX = 1_024
 /** The byte budget for state that may be dropped. The acknowledgements of persistent readers are always saved. */
 const SPARE_BYTES_MAX = 262_144
 const NONE_REPLACED: SavedReplaced = { ids: [], folders: [] }
@@ -57,7 +63,10 @@ export class PeerStates {
   readonly #replaced: Set<string>
   #savedReplaced: SavedReplaced
   #expectedReaders: ExpectedReaders | undefined
+  /** By origin and recipient, the last addressed entry that awaits its acknowledgement. */
+  readonly #addressed = new RecentMap<string, number>(RECIPIENTS_MAX)
   #isChanged = false
+  #saving: Promise<void> = Promise.resolve()
 
   /** @throws as loadState(). */
   static async load(store: Store, feed: string, authority: Authority): Promise<SavedPeerStates> {
@@ -131,6 +140,17 @@ export class PeerStates {
     return hasChanged
   }
 
+  /** Notes addressed entries, to save their acknowledgements promptly (feeds.md 10.6). */
+  expectAcks(origin: string, batches: readonly Batch[]): void {
+    for (const { first, entries } of batches) {
+      for (const [index, { to }] of entries.entries()) {
+        if (to === undefined) continue
+        const key = `${origin} ${to}`
+        this.#addressed.set(key, Math.max(first + index, this.#addressed.get(key) ?? 0))
+      }
+    }
+  }
+
   /** Handles a DONE message from a peer. @returns whether its acknowledgement was accepted. */
   handleDone({ ack, isRelayed }: Done): boolean {
     const { origin, reader, name, isForgotten } = ack
@@ -148,6 +168,7 @@ export class PeerStates {
     if (origin === NO_ORIGIN && known && !known.isForgotten === !isForgotten) return false
     if (!this.#put(ack, isRelayed)) return false
     this.#saveLater(known === undefined || isForgotten === true)
+    this.#hurryIfExpected(ack)
     // Check for revoked devices, because a keeper with an earlier Lyre still relays acknowledgements of their readers.
     if (isRelayed && known === undefined) this.retireRevoked()
     return true
@@ -192,9 +213,21 @@ export class PeerStates {
   }
 
   /** Saves any changes. With `syncMs`, the write may wait for the next sync. It never rejects. */
-  async save(): Promise<void> {
+  save(): Promise<void> {
     this.#timer.clear()
-    if (!this.#isChanged) return
+    if (this.#isChanged) this.#saving = this.#write()
+    return this.#saving
+  }
+
+  #hurryIfExpected({ origin, name, branchPositions }: Ack): void {
+    const key = `${origin} ${name}`
+    const last = this.#addressed.get(key)
+    if (last === undefined) return
+    this.#timer.within(ADDRESSED_MS)
+    if (branchPositions.some(({ ranges }) => rangeAt(ranges, last))) this.#addressed.delete(key)
+  }
+
+  async #write(): Promise<void> {
     this.#isChanged = false
     const { keepers, declarations, waitEndsAt: at } = this.losses
     const waitEndsAt = at === NEVER ? undefined : Math.max(0, Math.round(at + this.#timeOffset))

@@ -5,11 +5,19 @@ import type { EpochRange } from '../../../protocol/feeds/epoch-ranges.ts'
 import type { Have } from '../../../protocol/feeds/feeds.ts'
 import type { Sought } from '../../../protocol/feeds/fetch-scheduler.ts'
 import { upTo } from '../../../protocol/feeds/history-comparison.ts'
+import type { PositionAge } from '../../../protocol/feeds/position-age.ts'
 import type { Position } from '../../../protocol/feeds/read-position.ts'
 import type { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
 import { GRACE_MS } from '../../../protocol/feeds/remote-log.ts'
 import type { NodeClock } from '../kit.ts'
 import type { ReadSettings } from './options.ts'
+
+interface SeekingContext {
+  readonly bookmark: Bookmark
+  readonly position: Position
+  readonly age: PositionAge | undefined
+  readonly clock: NodeClock
+}
 
 /** Where one call of read() starts. */
 export class Seeking {
@@ -26,7 +34,7 @@ export class Seeking {
 
   /** @param moved called when the bookmark has changed. */
   constructor(
-    { bookmark, position, clock }: { bookmark: Bookmark; position: Position; clock: NodeClock },
+    { bookmark, position, age, clock }: SeekingContext,
     from: ReadSettings['from'],
     moved: () => void,
   ) {
@@ -38,6 +46,8 @@ export class Seeking {
       const found: Sought['found'] = ({ log, epochRanges }, epochRange) => {
         this.sought = undefined
         bookmark.rewind(from.number, log.origin)
+        // The caller has asked for these entries, even if an earlier reader has handled them.
+        age?.mark(log.origin, { ...epochRange, last: from.number })
         const finish = position.open(log.origin, epochRanges, epochRange)
         for (const before of upTo(from.number - 1)) finish(before, true)
         moved()

@@ -98,6 +98,16 @@ interface Codes {
   'feed-dropped': Code<'status' | 'event', 'problem' | 'warning'>
   /** Loss: a reader has skipped the entries of a revoked device. @see docs/guide/devices.md#see-and-revoke */
   'feed-withheld': Code<'status' | 'event', 'warning'>
+  /**
+   * A new reader has skipped entries that were delivered to its name before.
+   * @see docs/reference/feeds.md#replace-a-reader
+   */
+  'feed-already-delivered': Code<'status' | 'event', 'warning'>
+  /**
+   * A new reader cannot find out whether its entries were delivered to its name before.
+   * @see docs/reference/feeds.md#replace-a-reader
+   */
+  'feed-may-repeat': Code<'status' | 'event', 'warning'>
   /** A feed with `whenFull: 'refuse'` is full of unread entries, and refuses new ones. @see docs/reference/feeds.md#options */
   'feed-full': Code<'status' | 'event', 'problem'>
   /** Loss: the disk was full before `bytesMax`, so a feed has deleted its oldest entries. */

@@ -1,0 +1,127 @@
+// Asks holders which entries earlier readers of this name have handled, so that a reader with a new
+// SD card does not carry out their commands again.
+// Spec: feeds.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { groupOfChannel } from '../../../protocol/channels/channels.ts'
+import { FEED_PREFIX, type Handled, type HeldLog } from '../../../protocol/feeds/feeds.ts'
+import type { BranchPosition } from '../../../protocol/feeds/history-comparison.ts'
+import { awaitAnswers, ResettableTimer } from '../kit.ts'
+import type { FeedContext } from './context.ts'
+import type { Pulling } from './fetch-driver.ts'
+import type { Member } from './peer-links.ts'
+
+/** How long a reader waits for answers before it goes on with a warning. */
+const ANSWER_MS = 20_000
+/** Skipped entries are reported after this pause, so that one warning has the whole count. */
+const REPORT_MS = 1_000
+const ORIGINS_MAX = 16
+
+/** The answers for one origin, each with the key of its sender. */
+type Answers = Map<Uuid, Handled & Pick<Member, 'key'>>
+
+/** What holders know about the readers of this name in one origin. */
+export interface EarlierProgress {
+  readonly branchPositions: readonly BranchPosition[]
+  /** The names of the nodes that may know more, and have not answered. */
+  readonly missing: readonly string[]
+}
+
+/** The earlier readers with the name of this node, as one call of read() learns of them. */
+export class Predecessors {
+  readonly #context: FeedContext
+  readonly #pulling: Pulling
+  readonly #answers = new RecentMap<string, Answers>(ORIGINS_MAX)
+  readonly #closing = new AbortController()
+  readonly #reportTimer: ResettableTimer
+  #search: 'running' | 'ended' | undefined
+  #unreportedCount = 0
+
+  constructor(context: FeedContext, pulling: Pulling) {
+    this.#context = context
+    this.#pulling = pulling
+    this.#reportTimer = new ResettableTimer(context.clock, () => this.report())
+    pulling.onHandled = (answer, { uuid, key }) => {
+      if (answer.name !== context.links.self.name) return
+      this.#answers.get(answer.origin)?.set(uuid, { ...answer, key })
+    }
+  }
+
+  /**
+   * Asks the nodes that have not answered yet, and waits for them (feeds.md 10.3).
+   * @returns undefined if the holders have left without an answer, so that the entries must wait.
+   */
+  async progressIn({ origin, writer }: HeldLog): Promise<EarlierProgress | undefined> {
+    const { links } = this.#context
+    const answers: Answers = this.#answers.get(origin) ?? new Map()
+    this.#answers.set(origin, answers)
+
+    const asked = new Map<Uuid, Member>()
+    await this.#pulling.pause(ANSWER_MS, () => {
+      const awaited = this.#membersToAsk(origin).filter(({ uuid }) => !answers.has(uuid))
+      for (const member of awaited.filter(({ uuid }) => !asked.has(uuid))) {
+        asked.set(member.uuid, member)
+        links.send(member.uuid, { type: 'query', origin, name: links.self.name })
+      }
+      if (awaited.length > 0) return false
+      if (missingIn(answers, writer).length === 0) return true
+      if (this.#search === undefined) void this.#searchForNodes()
+      return this.#search === 'ended'
+    })
+
+    const mayAnswerLater = [...asked.values()].some(
+      ({ uuid, isTransient }) => !isTransient && !answers.has(uuid),
+    )
+    if (mayAnswerLater && !this.#pulling.puller.isPresent(origin)) return undefined
+    const branchPositions = [...answers.values()].flatMap((answer) => answer.branchPositions)
+    return { branchPositions, missing: missingIn(answers, writer) }
+  }
+
+  /** The reader has skipped an entry that an earlier one has handled. */
+  handleSkip(): void {
+    this.#unreportedCount++
+    this.#reportTimer.set(this.#context.clock.now() + REPORT_MS)
+  }
+
+  /**
+   * Reports the entries that were skipped after the last report.
+   * @param missing the nodes that have not said whether the next entry was delivered before.
+   */
+  report(missing: readonly string[] = []): void {
+    const { reports, links } = this.#context
+    const { name } = links.self
+    if (this.#unreportedCount > 0) reports.handleAlreadyDelivered(name, this.#unreportedCount)
+    this.#unreportedCount = 0
+    if (missing.length > 0) reports.handleMayRepeat(name, missing)
+  }
+
+  close(): void {
+    this.#closing.abort()
+    this.#reportTimer.close()
+    this.report()
+  }
+
+  #membersToAsk(origin: string): Member[] {
+    const { links, authority } = this.#context
+    const mayKnow = ({ uuid, isKeeper }: Member): boolean =>
+      this.#pulling.puller.roleOf(uuid, origin) !== undefined ||
+      (isKeeper && (uuid === links.self.uuid || authority.isKeeper(uuid)))
+    return [links.self, ...links.members].filter((it) => it.answersQueries && mayKnow(it))
+  }
+
+  async #searchForNodes(): Promise<void> {
+    const { scope, reports } = this.#context
+    this.#search = 'running'
+    await awaitAnswers(scope.lyre, groupOfChannel(FEED_PREFIX + reports.feed), this.#closing.signal)
+    this.#search = 'ended'
+    this.#pulling.proceed()
+  }
+}
+
+/** The writer if it has not answered, or else those of its keepers that have not. */
+function missingIn(answers: Answers, writer: string): string[] {
+  const all = [...answers.values()]
+  if (!all.some(({ isWriter }) => isWriter)) return [writer]
+  return all.flatMap(({ keepers }) => keepers).filter((it) => !all.some(({ key }) => key === it))
+}
