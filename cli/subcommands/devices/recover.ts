@@ -1,11 +1,7 @@
 // `lyre devices recover`: makes this machine an owner with the recovery key, and removes owners that are lost.
 
 import { TimeoutError, UsageError } from '../../../src/index.ts'
-import {
-  type LostChange,
-  openRecovery,
-  type Recovery,
-} from '../../../src/libraries/devices/index.ts'
+import { openRecovery, type Recovery } from '../../../src/libraries/devices/index.ts'
 import { splitList } from '../../../src/node/flag-options.ts'
 import { nodeOptions, ownCommand, parseText } from '../../shared/flags.ts'
 import { keyFileOf } from '../../shared/key-advice.ts'
@@ -15,6 +11,7 @@ import { perform, type VisitHooks } from '../../shared/subcommand-runner.ts'
 import { asVisitor } from '../../shared/visitor-headers.ts'
 import { Questions } from '../../terminal/prompts.ts'
 import { type DecisionSettings, reviewMaps, withDecision } from '../map/unauthorized-entries.ts'
+import { CHOICES, describeReturns, droppedOf, ID_DIGITS, idsOf } from './dropped-changes.ts'
 import { type ListSettings, machineName, withList } from './flags.ts'
 import { report, visitDevices } from './list-change.ts'
 
@@ -25,16 +22,6 @@ interface RecoverSettings extends ListSettings, DecisionSettings {
 }
 
 const GATHER_MS = 10_000
-const ID_DIGITS = 8
-/** Maps each keyword of --drop and --keep to the kinds of changes that it selects. */
-const KINDS: ReadonlyMap<string, readonly LostChange['kind'][]> = new Map([
-  ['none', []],
-  ['grants', ['grant']],
-  ['rules', ['rules']],
-  ['revocations', ['revocation']],
-  ['all', ['grant', 'rules', 'revocation', 'unknown']],
-])
-const CHOICES = `ids or names with commas, or ${[...KINDS.keys()].join(', ')}`
 
 export function declareRecover(subcommand: Subcommand): void {
   subcommand
@@ -102,15 +89,7 @@ function recover(settings: RecoverSettings, io: ProcessIo): Promise<number> {
         done,
         reply: 'recover',
       })
-      const back = recovery.changes.filter(
-        ({ id, kind }) => kind === 'revocation' && drop.includes(id),
-      )
-      if (back.length > 0) {
-        const names = [...new Set(back.map((change) => change.name))].join(', ')
-        print(
-          `No longer revoked: ${names}. If you have revoked one of them yourself, do that again now.`,
-        )
-      }
+      for (const line of describeReturns(recovery.changes, drop)) print(line)
       if (without.length === 0) return code
       print(
         `Publish your updates again from here: those of a removed owner stay installed, but spread no further.`,
@@ -152,7 +131,7 @@ async function decide(
     ].join('\n'),
   )
   const kept = idsOf(changes, keep)
-  if (drop !== undefined) return idsOf(changes, drop).filter((id) => !kept.includes(id))
+  if (drop !== undefined) return droppedOf(changes, drop, kept)
   if (!questions.isPerson) {
     printError(
       `nothing has changed: say which of these changes are not yours, as in ${ownCommand()} devices recover --drop none`,
@@ -166,24 +145,9 @@ async function decide(
     try {
       const end = words.includes('except') ? words.indexOf('except') : words.length
       const stay = [...kept, ...idsOf(changes, words.slice(end + 1))]
-      if (words.join('') !== '')
-        return idsOf(changes, words.slice(0, end)).filter((id) => !stay.includes(id))
+      if (words.join('') !== '') return droppedOf(changes, words.slice(0, end), stay)
     } catch (error) {
       warn((error as Error).message)
     }
   }
-}
-
-/** @throws UsageError if a word names no change, or several. */
-function idsOf(changes: readonly LostChange[], words: readonly string[]): string[] {
-  return words.flatMap((word) => {
-    const kinds = KINDS.get(word)
-    const found = changes.filter(
-      ({ id, kind }) => kinds?.includes(kind) ?? (word.length >= ID_DIGITS && id.startsWith(word)),
-    )
-    if (kinds !== undefined || found.length === 1) return found.map(({ id }) => id)
-    const named = changes.filter(({ name }) => name === word)
-    if (named.length > 0) return named.map(({ id }) => id)
-    throw new UsageError(`${word} is not the id or the name of a change: use ${CHOICES}`)
-  })
 }

@@ -2,7 +2,13 @@
 
 import type { DeviceList } from '../../../protocol/devices/device-list.ts'
 import { type Granted, SHORT_ID_DIGITS } from '../../../protocol/devices/effective-rights.ts'
-import type { Entry, Grant, RoleRules, Statement } from '../../../protocol/devices/list-entries.ts'
+import {
+  type Entry,
+  type Grant,
+  REPLACED,
+  type RoleRules,
+  type Statement,
+} from '../../../protocol/devices/list-entries.ts'
 import type { Rule } from '../../../protocol/devices/rights.ts'
 import { UsageError } from '../../errors.ts'
 import { findDevice, isCalled } from '../../node/devices/list-editor.ts'
@@ -13,9 +19,12 @@ import { byName } from './listing.ts'
 export interface LostChange {
   /** 64 hexadecimal digits. */
   readonly id: string
-  readonly kind: 'grant' | 'rules' | 'revocation' | 'unknown'
+  /** A `replacement` locks out the old key of a device that was paired again with `replace`. */
+  readonly kind: 'grant' | 'rules' | 'revocation' | 'replacement' | 'unknown'
   /** The name of the device or role that the change affects. */
   readonly name: string
+  /** The id of the device that a revocation or a replacement locks out. */
+  readonly device?: string
   /** What it does, such as `admits pi-1 with the roles door`. */
   readonly text: string
 }
@@ -134,7 +143,7 @@ export function lostChangesOf(list: DeviceList, signers: readonly string[]): Los
     (one, other) => depthOf(list, one, depths) - depthOf(list, other, depths),
   )
   const changes = byName(ordered.map(({ id, content }) => ({ id, ...describe(list, content) })))
-  return ['grant', 'rules', 'revocation', 'unknown'].flatMap((kind) =>
+  return ['grant', 'rules', 'revocation', 'replacement', 'unknown'].flatMap((kind) =>
     changes.filter((one) => one.kind === kind),
   )
 }
@@ -157,12 +166,11 @@ function describe(list: DeviceList, content: Statement): Omit<LostChange, 'id'> 
     case 'role':
       return { kind: 'rules', name: content.name, text: describeRules(list, content) }
     case 'revoke': {
-      const name = list.standing.revoked.get(content.device) ?? content.name
-      return {
-        kind: 'revocation',
-        name,
-        text: `revokes ${name} (${content.device.slice(0, SHORT_ID_DIGITS)})`,
-      }
+      const { device } = content
+      const name = list.standing.revoked.get(device) ?? content.name
+      const text = `revokes ${name} (${device.slice(0, SHORT_ID_DIGITS)})`
+      if (!content.name.endsWith(REPLACED)) return { kind: 'revocation', name, device, text }
+      return { kind: 'replacement', name, device, text: `${text}, because a new card replaces it` }
     }
     default:
       return { kind: 'unknown', name: '', text: 'is of a later version of Lyre' }

@@ -232,7 +232,8 @@ t.test('only the node of an owner changes the list, and mistakes change nothing'
 })
 
 t.test('after a stolen laptop has revoked everybody, the recovery key restores them', async (t) => {
-  const { simulation, network, start, node } = await begin(t)
+  const { simulation, network, id: oldCard, start, node } = await begin(t)
+  network.admit('reader', { replace: true })
   const [thief, door, reader] = await start(node('laptop'), node('door'), node('reader'))
   for (const name of ['door', 'reader'])
     devices(thief)
@@ -253,13 +254,22 @@ t.test('after a stolen laptop has revoked everybody, the recovery key restores t
   )
   t.same(
     recovery.changes.map(({ kind, name }) => `${kind} ${name}`),
-    ['grant door', 'grant reader', 'rules everyone', 'revocation door', 'revocation reader'],
+    [
+      'grant door',
+      'grant reader',
+      'grant reader',
+      'rules everyone',
+      'revocation door',
+      'revocation reader',
+      'replacement reader',
+    ],
   )
   const drop = recovery.changes.filter(({ kind }) => kind === 'revocation').map(({ id }) => id)
   t.match(await simulation.runUntil(recovery.commit({ drop })), { saved: ['door', 'reader'] })
   await simulation.runUntil(recovery.close())
   await simulation.run(70_000)
   t.same([namesOf(door), namesOf(reader), namesOf(thief)], [['reader'], ['door'], []])
+  t.ok(Rights.of(door).formers.has(oldCard), 'a replaced card stays locked out')
 })
 
 async function recoverOn({ simulation, network }, machine: string, without: string[], drop = '') {
