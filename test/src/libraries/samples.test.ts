@@ -61,6 +61,15 @@ t.test('a reader that has skipped orders for others gets only the one that waits
   t.same([valve.values, panel.warnings, valve.warnings], [['close'], [], []])
 })
 
+t.test('a new card that has not met its writer yet skips the delivered command', async (t) => {
+  const farm = new Farm()
+  for (const name of ['panel', 'valve']) copy(`feeds-new-card/${name}`, farm.disk(name), '/state')
+  await farm.open('panel')
+  const valve = await farm.reader('valve')
+  await valve.has(1)
+  t.same([valve.values, valve.codes()], [['close'], ['feed-already-delivered']])
+})
+
 t.test('the records of a run without a collector arrive after the next start', async (t) => {
   const simulation = new Simulation({ seed: 1 })
   copy('unsent-log', simulation.disk('job'), '/state')
