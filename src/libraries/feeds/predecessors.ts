@@ -50,18 +50,19 @@ export class Predecessors {
 
   /**
    * Asks the nodes that have not answered yet, and waits for them (feeds.md 10.3).
-   * @returns undefined if the holders have left without an answer, so that the entries must wait.
+   * @returns undefined if all holders have left or are silent, so that the entries must wait.
    */
   async progressIn({ origin, writer }: HeldLog): Promise<EarlierProgress | undefined> {
     const { links } = this.#context
     const answers: Answers = this.#answers.get(origin) ?? new Map()
     this.#answers.set(origin, answers)
 
-    const asked = new Map<Uuid, Member>()
+    // A node that has connected again is a new member, and is asked again.
+    const asked = new Set<Member>()
     await this.#pulling.pause(ANSWER_MS, () => {
       const awaited = this.#membersToAsk(origin).filter(({ uuid }) => !answers.has(uuid))
-      for (const member of awaited.filter(({ uuid }) => !asked.has(uuid))) {
-        asked.set(member.uuid, member)
+      for (const member of awaited.filter((it) => !asked.has(it))) {
+        asked.add(member)
         links.send(member.uuid, { type: 'query', origin, name: links.self.name })
       }
       if (awaited.length > 0) return false
@@ -70,10 +71,9 @@ export class Predecessors {
       return this.#search === 'ended'
     })
 
-    const mayAnswerLater = [...asked.values()].some(
-      ({ uuid, isTransient }) => !isTransient && !answers.has(uuid),
-    )
-    if (mayAnswerLater && !this.#pulling.puller.isPresent(origin)) return undefined
+    const silent = [...asked].filter(({ uuid, isTransient }) => !isTransient && !answers.has(uuid))
+    const holders = [links.self, ...links.members].filter((it) => this.#holds(it, origin))
+    if (silent.length > 0 && holders.every((it) => silent.includes(it))) return undefined
     const branchPositions = [...answers.values()].flatMap((answer) => answer.branchPositions)
     return { branchPositions, missing: missingIn(answers, writer) }
   }
@@ -104,10 +104,15 @@ export class Predecessors {
 
   #membersToAsk(origin: string): Member[] {
     const { links, authority } = this.#context
-    const mayKnow = ({ uuid, isKeeper }: Member): boolean =>
-      this.#pulling.puller.roleOf(uuid, origin) !== undefined ||
-      (isKeeper && (uuid === links.self.uuid || authority.isKeeper(uuid)))
-    return [links.self, ...links.members].filter((it) => it.answersQueries && mayKnow(it))
+    const keeps = ({ uuid, isKeeper }: Member): boolean =>
+      isKeeper && (uuid === links.self.uuid || authority.isKeeper(uuid))
+    return [links.self, ...links.members].filter(
+      (it) => it.answersQueries && (this.#holds(it, origin) || keeps(it)),
+    )
+  }
+
+  #holds({ uuid }: Member, origin: string): boolean {
+    return this.#pulling.puller.roleOf(uuid, origin) !== undefined
   }
 
   async #searchForNodes(): Promise<void> {

@@ -1,8 +1,10 @@
 /** A reader with a new SD card, and the commands that were delivered to its name before. */
 
 import t from 'tap'
+import { handledIn, upTo } from '../../../../protocol/feeds/history-comparison.ts'
+import { answerQuery } from '../../../../src/libraries/feeds/handled-entries.ts'
 import { saveFeed } from '../../../../src/libraries/feeds/index.ts'
-import { Farm, numbers } from './farm.ts'
+import { Farm } from './farm.ts'
 
 type Node = Awaited<ReturnType<Farm['open']>>
 
@@ -101,6 +103,19 @@ t.test('a new card that loses power half way goes on skipping', async (t) => {
   t.same((await valve(farm, 'card-2')).values, ['slow', 6])
 })
 
+t.test('commands wait if their only holder falls silent before it answers', async (t) => {
+  const farm = new Farm()
+  await farm.cron('panel', ['for all'])
+  await breakCard(farm)
+  const values: unknown[] = []
+  const next = await farm.open('card-2', {}, VALVE)
+  void next.feed.read(({ value }) => values.push(value) === 1 && farm.simulation.unplug('panel'))
+  await farm.run(25_000)
+  farm.simulation.plug('panel')
+  await farm.until(() => values.includes(4))
+  t.same(values, ['for all', 4])
+})
+
 t.test('a keeper answers for a writer that is off, which adds the rest later', async (t) => {
   const farm = new Farm()
   const barn = await farm.open('barn', { keeper: true })
@@ -156,19 +171,21 @@ t.test('if no present node knows, the reader gets all commands and warns once', 
   t.same([next.values, next.codes()], [[1, 2, 3, 4], ['feed-may-repeat']])
 })
 
-t.test('a writer that cron starts still knows what was delivered (feeds.md 10.2)', async (t) => {
-  const farm = new Farm()
-  const old = await valve(farm, 'card-1')
-  await farm.cron('panel', [0])
-  for (const value of numbers(1, 3)) {
-    const panel = await farm.open('panel')
-    await deliver(farm, panel, [value])
-    await panel.stop()
+t.test('an answer fits a log that has thinned the acknowledged epochs away', async (t) => {
+  const epochAt = (at: number) => ({ epoch: `start ${at}`, first: at, last: at })
+  const epochRanges = [1, 5_000].map(epochAt)
+  const store = {
+    logs: () => [{ origin: 'cron', epochRanges }],
+    epochRangeAt: async (_: string, at: number) => epochAt(at),
   }
-  await old.stop()
-  await farm.cron('panel', Array(120).fill(0))
-  await (await farm.open('panel')).append(4, TO_VALVE)
-  t.same((await valve(farm, 'card-2')).values.filter(Boolean), [4])
+  const handledWith = async (tip: object) => {
+    const branchPositions = [{ epochRanges: [epochAt(1), tip], ranges: upTo(200), passed: [] }]
+    const peerStates = { acks: { of: () => [{ branchPositions }] } }
+    const answer = await answerQuery({ store, peerStates }, { origin: 'cron', ...VALVE })
+    return handledIn(answer.branchPositions, epochRanges)
+  }
+  t.same(await handledWith(epochAt(200)), upTo(200))
+  t.same(await handledWith({ ...epochAt(200), epoch: 'of a clone' }), upTo(1))
 })
 
 t.test('two readers of one name both get later commands, also after a blackout', async (t) => {
