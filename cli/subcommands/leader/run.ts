@@ -1,16 +1,14 @@
 // `lyre leader run`: contends for a role, and lets the watchdog run a command during each term.
 
-import { accessSync, closeSync, constants, openSync, readSync, statSync } from 'node:fs'
-import { delimiter, resolve } from 'node:path'
-import { UsageError } from '../../../src/index.ts'
 import { type Leadership, whileLeader } from '../../../src/libraries/leaders/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
+import { createMarker } from '../../shared/processes/process-tree.ts'
+import { checkProgram } from '../../shared/processes/program-check.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { type RoleSettings, takePart, votersOf } from './election.ts'
 import { environmentOf } from './environment.ts'
 import { Relay } from './output-relay.ts'
-import { createMarker } from './process-tree.ts'
 import type { Ending } from './watchdog-messages.ts'
 import { WatchdogProcess } from './watchdog-process.ts'
 
@@ -22,6 +20,7 @@ export async function runWhileLeader(
   command: readonly string[],
 ): Promise<number> {
   const voters = votersOf(settings)
+  // Check it now, because a standby would otherwise notice a typo only at failover.
   checkProgram(command[0] ?? '', io.variables)
   const watchdog = new WatchdogProcess(io.file)
   const output = new Relay(io.output, (fd, text) => watchdog.write(fd, text))
@@ -103,47 +102,4 @@ function describeEnding(program: string, ending: Ending): string {
   if (ending.cause === 'exit') return `${program} ended with ${ending.code}; this node resigns`
   if (ending.cause === 'survived') return `${program} could not be ended`
   return ending.cause === 'ended' ? `${program} was ended` : `${program} could not be started`
-}
-
-/**
- * Checks the command now, because a standby would otherwise notice a typo only at failover. Skipped on Windows, whose lookup differs.
- * @throws UsageError
- */
-function checkProgram(program: string, { PATH }: ProcessIo['variables']): void {
-  if (process.platform === 'win32') return
-  const folders = program.includes('/') ? ['.'] : (PATH ?? '/usr/bin:/bin').split(delimiter)
-  const path = folders.map((folder) => resolve(folder, program)).find(isProgram)
-  if (path !== undefined) {
-    if (!/^#![ \t]*\S+(?:\/env \S+)?\r\n/.test(headOf(path))) return
-    throw new UsageError(
-      `the command "${program}" cannot be run: change its line ends from CRLF to LF`,
-    )
-  }
-  const advice = /\s/.test(program)
-    ? 'write its arguments without quotes, or use sh -c'
-    : 'check its path, and that it may be executed'
-  throw new UsageError(`the command "${program}" cannot be run: ${advice}`)
-}
-
-/** The first bytes of a file. Empty if it is executable but not readable. */
-function headOf(path: string): string {
-  let file: number | undefined
-  try {
-    file = openSync(path, 'r')
-    const bytes = Buffer.alloc(256)
-    return bytes.toString('latin1', 0, readSync(file, bytes))
-  } catch {
-    return ''
-  } finally {
-    if (file !== undefined) closeSync(file)
-  }
-}
-
-function isProgram(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK)
-    return statSync(path).isFile()
-  } catch {
-    return false
-  }
 }

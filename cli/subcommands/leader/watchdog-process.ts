@@ -5,8 +5,8 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { isatty } from 'node:tty'
 import type { Lyre } from '../../../src/index.ts'
 import type { Leadership } from '../../../src/libraries/leaders/index.ts'
-import { HAS_GROUPS } from './process-group.ts'
-import { ProcessTree } from './process-tree.ts'
+import { HAS_GROUPS } from '../../shared/processes/process-group.ts'
+import { ProcessTree } from '../../shared/processes/process-tree.ts'
 import {
   type Allowance,
   type Ending,

@@ -7,9 +7,10 @@ import { constants } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { UsageError } from '../../../src/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
+import { startGuard } from '../../shared/processes/orphan-guard.ts'
+import { HAS_GROUPS } from '../../shared/processes/process-group.ts'
+import { GRACE_MS, isMarker, ProcessTree, SIGNALLED } from '../../shared/processes/process-tree.ts'
 import { writeInBackground } from './output-relay.ts'
-import { HAS_GROUPS } from './process-group.ts'
-import { isMarker, ProcessTree } from './process-tree.ts'
 import {
   type Allowance,
   type Ending,
@@ -19,17 +20,6 @@ import {
   type WatchdogReport,
   type WatchdogRequest,
 } from './watchdog-messages.ts'
-
-/** The longest time between SIGTERM and SIGKILL. `lyre` itself exits 5 s after a signal. */
-const GRACE_MS = 3_000
-/** Shell convention: the exit code of a program killed by a signal is this plus the signal's number. */
-const SIGNALLED = 128
-/**
- * A shell script that cleans up after a killed watchdog. It reads a process group id, and waits for a second line. If its input closes
- * first, it stops the group, runs sweep(), and kills the group.
- */
-const GUARD =
-  'trap "" HUP INT TERM; read -r group && { read -r done || { kill -STOP "-$group"; "$@" "$group"; kill -KILL "-$group"; }; }'
 
 /** One run of the command. */
 interface Run {
@@ -96,15 +86,7 @@ async function supervise(
   file: string,
 ): Promise<Ending> {
   const [program = '', ...args] = command
-  const sweeper = [process.execPath, ...process.execArgv, file, 'leader', 'sweep', mark]
-  const guard = HAS_GROUPS
-    ? spawn('/bin/sh', ['-c', GUARD, 'guard', ...sweeper], {
-        detached: true,
-        stdio: ['pipe', 'ignore', 'ignore'],
-      })
-    : undefined
-  // Ignore errors, because some containers have no shell. There, only the parent can end the command if the watchdog is killed.
-  guard?.on('error', () => {}).stdin?.on('error', () => {})
+  const guard = startGuard(file, mark)
   try {
     if (isOver(run, 'termMs')) return { cause: 'ended' }
     const child = spawn(program, args, {
@@ -114,7 +96,7 @@ async function supervise(
     })
     const { pid } = child
     if (pid === undefined) throw (await once(child, 'error'))[0]
-    guard?.stdin?.write(`${pid}\n`)
+    guard.watch(pid)
     report({ type: 'started', pid, mark })
     const exited = once(child, 'exit')
     const isRunning = () => child.exitCode === null && child.signalCode === null
@@ -129,7 +111,7 @@ async function supervise(
   } catch (error) {
     return { cause: 'unstarted', message: (error as Error).message }
   } finally {
-    guard?.stdin?.end('\n')
+    guard.release()
   }
 }
 

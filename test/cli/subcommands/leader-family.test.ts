@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import t from 'tap'
-import { createMarker, ProcessTree } from '../../../cli/subcommands/leader/process-tree.ts'
+import { createMarker, ProcessTree } from '../../../cli/shared/processes/process-tree.ts'
 import { NEEDS_SIGNALS } from '../../support/platform.ts'
 
 t.test('kill() names a process that refuses the signal', NEEDS_SIGNALS, async (t) => {

@@ -4,6 +4,10 @@ import { randomBytes } from 'node:crypto'
 import { HAS_GROUPS, signalGroup } from './process-group.ts'
 import { listProcesses, type ProcessRow } from './process-table.ts'
 
+/** The longest time between SIGTERM and SIGKILL. `lyre` itself exits 5 s after a signal. */
+export const GRACE_MS = 3_000
+/** As in a shell, a program that a signal has killed exits with this plus the signal's number. */
+export const SIGNALLED = 128
 /** Killing is repeated up to this many times, because processes can fork during a round. */
 const KILL_ROUNDS_MAX = 20
 
