@@ -43,11 +43,11 @@ export class ProcessTree {
     return members === undefined ? signalGroup(this.#pid, 0) : members.length > 0
   }
 
-  /** Sends SIGTERM to each process once. */
-  terminate(): void {
+  /** Sends a signal to each process once. */
+  terminate(name: NodeJS.Signals = 'SIGTERM'): void {
     const members = this.#members() ?? []
-    signalGroup(this.#pid, 'SIGTERM')
-    for (const { pid, group } of members) if (group !== this.#pid) signal(pid, 'SIGTERM')
+    signalGroup(this.#pid, name)
+    for (const { pid, group } of members) if (group !== this.#pid) signal(pid, name)
   }
 
   /**
@@ -86,7 +86,7 @@ export class ProcessTree {
 }
 
 /** @returns false if the process belongs to another user. */
-function signal(pid: number, name: 'SIGTERM' | 'SIGKILL'): boolean {
+function signal(pid: number, name: NodeJS.Signals): boolean {
   try {
     return process.kill(pid, name)
   } catch (error) {

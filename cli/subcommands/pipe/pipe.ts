@@ -1,12 +1,8 @@
-// `lyre pipe`: runs a node for a program that can read and write lines. It reads commands and writes events and replies, each a line of
-// JSON. For backpressure, it stops reading commands while many replies are unread or the network is busy. Events that do not fit are
-// counted in an `overrun`. The format is documented in docs/reference/pipe.md.
+// `lyre pipe`: runs a node for a program that reads and writes lines of JSON. Either the program
+// starts the pipe, or the pipe starts the program. docs/reference/pipe.md documents the lines.
 
-import type { Readable, Writable } from 'node:stream'
-import { eventToJson, identityOf } from '../../../json/event-lines.ts'
-import { LINE_BYTES_MAX } from '../../../json/json-reader.ts'
-import { MemoryLimit } from '../../../json/memory-limit.ts'
-import { type Lyre, UsageError } from '../../../src/index.ts'
+import { UsageError } from '../../../src/index.ts'
+import { childVariablesOf } from '../../shared/child-environment.ts'
 import {
   listed,
   type NodeSettings,
@@ -21,17 +17,11 @@ import {
 import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../../shared/json-limit.ts'
 import { serveMetrics } from '../../shared/metrics-server.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
+import { checkProgram } from '../../shared/processes/program-check.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import { REAL_NETWORK, unlessAborted } from '../../shared/subcommand-runner.ts'
-import { JsonOutput } from '../../terminal/json-output.ts'
-import { readByteLines } from '../../terminal/line-reader.ts'
-import type { ProgramOutput } from './outgoing-calls.ts'
-import { PipeSession } from './session.ts'
-
-/** Memory limit for unread replies. Unread events are limited separately, because a program blocked in writing a command reads none. */
-const UNREAD_BYTES_MAX = 4_194_304
-/** At the end of input, slow peers have this long to read what is queued for them. */
-const LINGER_MS = 10_000
+import { REAL_NETWORK } from '../../shared/subcommand-runner.ts'
+import { PipeConnection } from './connection.ts'
+import { runProgram } from './run-program.ts'
 
 /** The flags of `lyre pipe`. */
 interface PipeSettings extends NodeSettings, JsonLimitSettings {
@@ -39,18 +29,11 @@ interface PipeSettings extends NodeSettings, JsonLimitSettings {
   readonly wantNothing?: boolean
 }
 
-/** The state that executeInput() needs. */
-interface Pipe {
-  readonly lyre: Lyre
-  readonly session: PipeSession
-  readonly replies: MemoryLimit
-  /** Aborted when the subcommand has to shut down. */
-  readonly signal: AbortSignal
-}
-
 /** Declares the flags and the action of `lyre pipe`. */
 export function declare(subcommand: Subcommand): void {
   withJsonLimit(withMetrics(withHeaders(withGroups(withName(subcommand)))), 'a command or a call')
+    .usage('[options] [-- command...]')
+    .argument('[command...]', 'a program to run, and its arguments, after --')
     .option('--want <key>', 'get only the values of this key; room/* is a beginning', listed)
     .option('--want-nothing', 'get no values, except those of --want')
   withNetwork(withJson(subcommand, 'accepted and not needed: it always writes JSON')).addHelpText(
@@ -80,93 +63,62 @@ the id for its answer; each value of a stream is an answer with "done":false.
 At the end of input, the node waits for its calls, sends what is queued and
 stops. With --state, it keeps its maps on the disk.
 
+A program after -- prints commands, and reads events from its standard input.
+Its other lines go to standard error. lyre pipe passes on its exit code. If it
+fails, the node leaves without a goodbye, so lyre status reports a crash.
+
 Examples:
+  lyre pipe --name camera -- python3 camera.py
   lyre pipe --group CHAT
   my-program | lyre pipe --interface 127.0.0.1 --port 5999 > events
   my-program | lyre pipe --name sensor-7 --header kind=thermometer | my-reader`,
   )
+  subcommand.hook('preAction', () => checkSeparator(subcommand))
   subcommand.setAction(pipe)
 }
 
-/** @returns 0, or 1 if nobody reads its output any more. */
-async function pipe(settings: PipeSettings, io: ProcessIo): Promise<number> {
-  const { network = REAL_NETWORK, input, errors, signal } = io
+/** Without `--`, a stray word would be run, and the pipe would take the program's flags. */
+function checkSeparator({ args: command, parent }: Subcommand): void {
+  const words = parent?.args ?? []
+  const index = words.indexOf('--')
+  const countAfter = index < 0 ? 0 : words.length - index - 1
+  if (command.length > countAfter) {
+    throw new UsageError(`'${command[0]}' is too much. To run it as a program, write -- before it`)
+  }
+  if (index >= 0 && !command[0]) {
+    throw new UsageError('name a program after --, as in lyre pipe -- python3 camera.py')
+  }
+}
+
+/** @returns the exit code of `command`. Without one: 0, or 1 if the output is no longer read. */
+async function pipe(
+  settings: PipeSettings,
+  io: ProcessIo,
+  command: readonly string[],
+): Promise<number> {
+  const { network = REAL_NETWORK, input, errors } = io
+  const [program] = command
+  if (program !== undefined) checkProgram(program, io.variables)
+
   const want = settings.want ?? (settings.wantNothing ? [] : undefined)
   const lyre = network.createLyre({ ...nodeOptions(settings), ...limitsOf(settings), want })
   for (const group of settings.group ?? []) lyre.join(group)
-  const leaving = new AbortController()
-  const leave = () => leaving.abort()
-  const output = new JsonOutput(io.output, leave, errors)
-  signal.addEventListener('abort', leave)
   await serveMetrics(settings, () => lyre, errors)
+  if (program !== undefined) {
+    const variables = childVariablesOf(io.variables, settings.state)
+    return runProgram(lyre, command, { ...io, variables })
+  }
+
   const events = lyre.events()
   await lyre.start()
-  if (signal.aborted) leave()
-  const { endpoint, headers } = lyre
-  const start = { event: 'start', time: Date.now(), ...identityOf(lyre), endpoint, headers }
-  output.writeLine(start)
-  const write: ProgramOutput['write'] = (line, limit) => {
-    corkUntilNextTick(io.output)
-    output.writeLine(line, limit)
-  }
-  const written = writeEvents(events, write)
-  const replies = new MemoryLimit(UNREAD_BYTES_MAX)
-  const session = new PipeSession(lyre, { replies, write }, leaving.signal)
+  const connection = new PipeConnection(lyre, events, io)
   try {
-    const isStopped = await executeInput(input, { lyre, session, replies, signal: leaving.signal })
-    if (isStopped) void session.stop()
-    await unlessAborted(session.finish(), leaving.signal)
+    await connection.execute(connection.linesOf(input))
+    await connection.finish()
   } finally {
     // Stop the node even if the input cannot be read.
-    const stopped = session.stop()
-    // Let the calls write their last replies before the `stop` event, unless too many replies are already unread.
-    if (!replies.isFull) await stopped
-    await lyre.stop(leaving.signal.aborted ? {} : { lingerMs: LINGER_MS, signal })
+    await connection.close()
     input.destroy()
-    await written
-    await output.ready()
   }
-  return output.broken ? 1 : 0
-}
-
-/** Batches the lines of one tick into one write, because a system call for each line would dominate the cost. */
-function corkUntilNextTick(stream: Writable): void {
-  if (stream.writableCorked > 0) return
-  stream.cork()
-  process.nextTick(() => stream.uncork())
-}
-
-async function writeEvents(
-  events: ReturnType<Lyre['events']>,
-  write: ProgramOutput['write'],
-): Promise<void> {
-  const unread = new MemoryLimit(UNREAD_BYTES_MAX)
-  for await (const event of events) {
-    write(eventToJson(event, Date.now()), unread)
-    await unread.ready()
-  }
-}
-
-/** Executes the input lines. @returns false at the end of input, true after a stop command or a signal. */
-async function executeInput(
-  input: Readable,
-  { lyre, session, replies, signal }: Pipe,
-): Promise<boolean> {
-  const batches = readByteLines(input, Math.max(LINE_BYTES_MAX, lyre.limits.jsonBytesMax))
-  for (;;) {
-    const batch = await unlessAborted(batches.next(), signal)
-    if (batch === undefined || batch.done) return signal.aborted
-    for (const line of batch.value) {
-      if (line instanceof Uint8Array) {
-        const outcome = session.handleLine(line)
-        const end = outcome instanceof Promise ? await unlessAborted(outcome, signal) : outcome
-        if (end === 'stop') return true
-      } else session.handleBadLine(line.bytes, new UsageError(line.message))
-      const ready = replies.ready()
-      if (ready !== undefined) await unlessAborted(ready, signal)
-      if (signal.aborted) return true
-    }
-    // Backpressure. This cannot block forever, because a peer that does not read its messages exits after a while.
-    await unlessAborted(lyre.drained(), signal)
-  }
+  return connection.isBroken ? 1 : 0
 }

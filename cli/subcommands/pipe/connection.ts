@@ -1,0 +1,147 @@
+// Connects a started node to the lines of a program. For backpressure, it stops reading commands
+// while many replies are unread or the network is busy. Events that do not fit become an `overrun`.
+
+import type { Readable, Writable } from 'node:stream'
+import { eventToJson, identityOf, type JsonLine } from '../../../json/event-lines.ts'
+import { LINE_BYTES_MAX } from '../../../json/json-reader.ts'
+import { MemoryLimit, STALL_MS } from '../../../json/memory-limit.ts'
+import { type Lyre, UsageError } from '../../../src/index.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { unlessAborted } from '../../shared/subcommand-runner.ts'
+import { JsonOutput } from '../../terminal/json-output.ts'
+import { type BadBytes, readByteLines } from '../../terminal/line-reader.ts'
+import type { ProgramOutput } from './outgoing-calls.ts'
+import { PipeSession } from './session.ts'
+
+/**
+ * Memory limit for unread replies. Unread events are limited separately, because a program that is
+ * blocked in writing a command reads none.
+ */
+const UNREAD_BYTES_MAX = 4_194_304
+/** At the end of input, slow peers have this long to read what is queued for them. */
+const LINGER_MS = 10_000
+
+/** The lines of a program, in batches. */
+export type Lines = AsyncGenerator<(Uint8Array | BadBytes)[], void>
+
+interface ConnectionOptions extends Pick<ProcessIo, 'output' | 'errors' | 'signal'> {
+  /** Sees each event and reply. */
+  readonly onLine?: (line: JsonLine) => void
+  /** Called when commands have waited for seconds, because the program reads no replies. */
+  readonly onStall?: () => void
+}
+
+/** Writes events and replies to `output`, beginning with the event `start`. */
+export class PipeConnection {
+  readonly #lyre: Lyre
+  readonly #options: ConnectionOptions
+  readonly #output: JsonOutput
+  readonly #session: PipeSession
+  readonly #replies = new MemoryLimit(UNREAD_BYTES_MAX)
+  /** Aborted by the signal of the options, or when the output breaks. */
+  readonly #leaving = new AbortController()
+  readonly #eventsWritten: Promise<void>
+
+  /** @param events has to be opened before the node starts, so that it misses none. */
+  constructor(lyre: Lyre, events: ReturnType<Lyre['events']>, options: ConnectionOptions) {
+    const { output, errors, signal, onLine } = options
+    this.#lyre = lyre
+    this.#options = options
+
+    const leave = (): void => this.#leaving.abort()
+    this.#output = new JsonOutput(output, leave, errors)
+    signal.addEventListener('abort', leave)
+    if (signal.aborted) leave()
+
+    const { endpoint, headers } = lyre
+    const start = { event: 'start', time: Date.now(), ...identityOf(lyre), endpoint, headers }
+    this.#output.writeLine(start)
+    const write: ProgramOutput['write'] = (line, limit) => {
+      onLine?.(line)
+      corkUntilNextTick(output)
+      this.#output.writeLine(line, limit)
+    }
+    this.#eventsWritten = writeEvents(events, write)
+    this.#session = new PipeSession(lyre, { replies: this.#replies, write }, this.#leaving.signal)
+  }
+
+  /** Whether the reader of the output has gone away. */
+  get isBroken(): boolean {
+    return this.#output.broken
+  }
+
+  /** @param name the input in error messages. */
+  linesOf(input: Readable, name?: string): Lines {
+    return readByteLines(input, Math.max(LINE_BYTES_MAX, this.#lyre.limits.jsonBytesMax), name)
+  }
+
+  /** @returns false at the end of the lines, true after a stop command or the signal. */
+  async execute(lines: Lines): Promise<boolean> {
+    const isStopped = await this.#executeAll(lines)
+    if (isStopped) void this.#session.stop()
+    return isStopped
+  }
+
+  /** Waits until the program's answers are sent, and its calls have ended. */
+  async finish(): Promise<void> {
+    await unlessAborted(this.#session.finish(), this.#leaving.signal)
+  }
+
+  /** Stops the node with a goodbye, and writes the last lines. */
+  async close(): Promise<void> {
+    const { signal } = this.#options
+    const stopped = this.#session.stop()
+    // The last replies of calls come before the `stop` event, unless too many are already unread.
+    if (!this.#replies.isFull) await stopped
+    await this.#lyre.stop(this.#leaving.signal.aborted ? {} : { lingerMs: LINGER_MS, signal })
+    await this.#eventsWritten
+    await this.#output.ready()
+  }
+
+  async #executeAll(lines: Lines): Promise<boolean> {
+    const { signal } = this.#leaving
+    for (;;) {
+      const batch = await unlessAborted(lines.next(), signal)
+      if (batch === undefined || batch.done) return signal.aborted
+
+      for (const line of batch.value) {
+        if (line instanceof Uint8Array) {
+          const outcome = this.#session.handleLine(line)
+          const end = outcome instanceof Promise ? await unlessAborted(outcome, signal) : outcome
+          if (end === 'stop') return true
+        } else this.#session.handleBadLine(line.bytes, new UsageError(line.message))
+        const ready = this.#replies.ready()
+        if (ready !== undefined) await this.#waitForReader(ready)
+        if (signal.aborted) return true
+      }
+
+      // This cannot block forever, because a peer that reads no messages exits after a while.
+      await unlessAborted(this.#lyre.drained(), signal)
+    }
+  }
+
+  async #waitForReader(ready: Promise<void>): Promise<void> {
+    const { onStall } = this.#options
+    const cancel = onStall && this.#lyre.clock.schedule(STALL_MS, onStall)
+    await unlessAborted(ready, this.#leaving.signal)
+    cancel?.()
+  }
+}
+
+/** Writes the lines of one tick together, because a system call for each is costly. */
+function corkUntilNextTick(stream: Writable): void {
+  if (stream.writableCorked > 0) return
+  stream.cork()
+  process.nextTick(() => stream.uncork())
+}
+
+async function writeEvents(
+  events: ReturnType<Lyre['events']>,
+  write: ProgramOutput['write'],
+): Promise<void> {
+  const unread = new MemoryLimit(UNREAD_BYTES_MAX)
+  for await (const event of events) {
+    write(eventToJson(event, Date.now()), unread)
+    await unread.ready()
+  }
+}

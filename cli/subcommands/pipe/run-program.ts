@@ -1,0 +1,97 @@
+// `lyre pipe -- COMMAND`: the node lives as long as the program, and crashes if the program fails.
+
+import type { Writable } from 'node:stream'
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
+import type { Lyre } from '../../../src/index.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { unlessAborted } from '../../shared/subcommand-runner.ts'
+import { type Lines, PipeConnection } from './connection.ts'
+import { ProgramLog } from './program-log.ts'
+import { type ProgramProcess, startProgram } from './program-process.ts'
+
+/** How long the last commands of a program may take after a failure or a signal. */
+const LAST_COMMANDS_MS = 500
+const FLUSH_MS = 1_000
+const EXIT_USAGE = 2
+
+/** Starts the node, and then the program. @returns the exit code. */
+export async function runProgram(
+  lyre: Lyre,
+  command: readonly string[],
+  io: ProcessIo,
+): Promise<number> {
+  const { errors, signal } = io
+  const [name] = command
+  const log = new ProgramLog(errors)
+  const crash = (why: string, code: number): Promise<never> => {
+    log.warn(why)
+    return exitWithoutGoodbye(code, errors)
+  }
+
+  const events = lyre.events()
+  try {
+    await lyre.start({ signal })
+  } catch (error) {
+    if (signal.aborted) return 0
+    throw error
+  }
+
+  const program = await startProgram(command, { ...io, warn: (text) => log.warn(text) }).catch(
+    ({ code }: NodeJS.ErrnoException) =>
+      crash(`${name} cannot be run (${code}): check its path and its interpreter`, EXIT_USAGE),
+  )
+  const deadline = deadlineOf(program, signal)
+  const connection = new PipeConnection(lyre, events, {
+    output: program.input,
+    errors,
+    signal: deadline,
+    onLine: (line) => log.handleEvent(line),
+    onStall: () => log.warn(`commands wait until ${name} reads the replies on its standard input`),
+  })
+  const commands = log.commandsOf(connection.linesOf(program.output, `the output of ${name}`))
+  const isStopped = await connection
+    .execute(commands)
+    .catch(({ message }: Error) => crash(message, 1))
+
+  // After a stop command, the program may wait for the end of its input.
+  if (!isStopped || deadline.aborted) {
+    const code = await program.ended
+    if (code !== 0 && !signal.aborted)
+      return crash(`${name} has failed with exit code ${code}`, code)
+  }
+
+  const rest = unlessAborted(discard(commands), deadline)
+  await connection.finish()
+  await connection.close()
+  program.input.end()
+  await rest
+  program.output.destroy()
+
+  // A program that ends by the forwarded signal has done what it was asked to do.
+  const code = await program.ended
+  return code === signal.reason ? 0 : code
+}
+
+/** Aborts soon after the program has ended, if it has failed or `signal` is aborted. */
+function deadlineOf({ ended }: ProgramProcess, signal: AbortSignal): AbortSignal {
+  const deadline = new AbortController()
+  const abortSoon = (): void => void setTimeout(() => deadline.abort(), LAST_COMMANDS_MS).unref()
+  void ended.then((code) => {
+    if (code !== 0 || signal.aborted) abortSoon()
+    else signal.addEventListener('abort', abortSoon)
+  })
+  return deadline.signal
+}
+
+/** Reads to the end, so that the program can still print after its node has stopped. */
+async function discard(commands: Lines): Promise<void> {
+  for await (const _ of commands);
+}
+
+/** Ends this process while its node runs, so that peers see the same as after any other crash. */
+async function exitWithoutGoodbye(code: number, errors: Writable): Promise<never> {
+  await Promise.race([new Promise((resolve) => errors.write('', resolve)), sleep(FLUSH_MS)])
+  // The node writes the program's last messages at the end of this turn of the event loop.
+  await setImmediate()
+  process.exit(code)
+}
