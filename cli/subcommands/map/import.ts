@@ -2,13 +2,14 @@
 
 import { createReadStream } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import { valueOfEntry } from '../../../json/maps.ts'
+import { parseJson } from '../../../json/json-reader.ts'
 import { UsageError } from '../../../src/index.ts'
-import { pluralize } from '../../shared/event-formatter.ts'
+import { listNames, pluralize } from '../../shared/event-formatter.ts'
 import { parseText } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
+import { type Backup, backupOf } from './backup.ts'
 import { reachMap } from './shared.ts'
 import {
   confirm,
@@ -16,7 +17,6 @@ import {
   isAccepted,
   readText,
   visitAsWriter,
-  type Write,
   type WriteSettings,
   withConfirmation,
   withForce,
@@ -37,29 +37,13 @@ export function declareImport(subcommand: Subcommand): void {
 It writes each key of the file, and leaves other keys as they are. A key that
 expires gets the time that it had left when the file was written.
 ${ENDING}
+It leaves out the stranded entries of the file, and then ends with 1.
 
 Example:
   lyre map get doors --json > doors.json
   lyre map import doors doors.json`,
   )
   subcommand.setAction(restore)
-}
-
-/** @returns undefined unless this is the reply of `lyre map get --json`. @throws UsageError if one of its entries is wrong. */
-export function entriesOfReply(line: unknown): Write[] | undefined {
-  const { reply, entries } = Object(line)
-  if (reply !== 'get' || !Array.isArray(entries)) return undefined
-  return entries.map((entry, index) => {
-    const { key, value, expiresInMs } = Object(entry)
-    const isTime =
-      expiresInMs === undefined || (Number.isSafeInteger(expiresInMs) && expiresInMs > 0)
-    if (typeof key === 'string' && value !== undefined && isTime) {
-      return { key, value: valueOfEntry(entry), ...(expiresInMs && { expiresInMs }) }
-    }
-    throw new UsageError(
-      `entry ${index + 1} needs a key and a value, and its expiresInMs has to be above 0`,
-    )
-  })
 }
 
 function restore(
@@ -70,14 +54,15 @@ function restore(
 ): Promise<number> {
   return visitAsWriter(settings, io, async (context) => {
     const { signal, print, warn } = context
-    const { entries, strandedCount } = await readBackup(file, io, signal)
+    const { entries, strandedKeys: left } = await readBackup(file, io, signal)
     const reached = await reachMap(context, name, settings.wait)
     const { map } = reached
     const present = new Map(map.entries().map((entry) => [entry.key, entry]))
     const writes = entries.filter(({ key, value, expiresInMs }) => {
       const entry = present.get(key)
       // Skip unchanged entries, so that a second import does not extend their expiry.
-      const expiresAlike = (entry?.expiresInMs === undefined) === (expiresInMs === undefined)
+      const leftMs = entry?.expiresInMs ?? Infinity
+      const expiresAlike = expiresInMs === undefined ? leftMs === Infinity : leftMs <= expiresInMs
       return !expiresAlike || !isDeepStrictEqual(plainOf(entry?.value), plainOf(value))
     })
     if (!(await isAccepted(context, map, writes, settings))) return 1
@@ -86,10 +71,13 @@ function restore(
     print(
       `Written to ${sanitize(name)}: ${pluralize(writes.length, 'key')}. Already the same: ${unchanged}.`,
     )
-    if (strandedCount > 0)
-      warn(`the ${pluralize(strandedCount, 'stranded key')} of the file were left out`)
-    const fields = { reply: 'import', map: name, written: writes.length, unchanged }
-    return confirm(context, reached, settings, fields)
+
+    const fields = { reply: 'import', map: name, written: writes.length, unchanged, left }
+    const code = await confirm(context, reached, settings, fields)
+    if (left.length === 0) return code
+    const keys = `${pluralize(left.length, 'stranded key')} of the file: ${sanitize(listNames(left))}`
+    warn(`left out ${keys}. If you trust one, move it from "stranded" to "entries"`)
+    return 1
   })
 }
 
@@ -103,17 +91,18 @@ async function readBackup(
   file: string,
   { input }: ProcessIo,
   signal: AbortSignal,
-): Promise<{ readonly entries: Write[]; readonly strandedCount: number }> {
+): Promise<Backup> {
   const name = file === '-' ? 'standard input' : file
   const source = file === '-' ? input : createReadStream(file)
   let line: unknown
   try {
-    line = JSON.parse(await readText(source, { name, lengthMax: BACKUP_LENGTH_MAX, signal }))
+    const text = await readText(source, { name, lengthMax: BACKUP_LENGTH_MAX, signal })
+    line = parseJson(Buffer.from(text), BACKUP_LENGTH_MAX)
   } catch (error) {
     if (error instanceof UsageError || signal.aborted) throw error
     throw new UsageError(sanitize(`cannot read ${name}: ${(error as Error).message}`))
   }
-  const entries = entriesOfReply(line)
-  if (entries !== undefined) return { entries, strandedCount: Object(line).stranded?.length ?? 0 }
+  const backup = backupOf(line)
+  if (backup !== undefined) return backup
   throw new UsageError(`${name} is not the output of lyre map get --json`)
 }

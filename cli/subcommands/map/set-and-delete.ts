@@ -12,7 +12,7 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import { createFlag, type Subcommand } from '../../shared/subcommand.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
-import { entriesOfReply } from './import.ts'
+import { backupOf } from './backup.ts'
 import { PREFIX, reachMap } from './shared.ts'
 import {
   confirm,
@@ -108,7 +108,7 @@ function set(
     const text = word === '-' ? await readText(io.input, limits) : word
     const { value, warning } = parseData(text, context.lyre.limits.jsonBytesMax)
     if (warning !== undefined) context.warn(`the value ${warning}`)
-    const printed = entriesOfReply(value)
+    const printed = backupOf(value)?.entries
     if (printed === undefined)
       return change(context, settings, { map, key, value: valueFromJson(value) })
     const [copied, other] = printed

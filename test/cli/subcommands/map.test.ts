@@ -125,3 +125,44 @@ t.test('the JSON of get is read back unchanged, for one key and for a whole map'
   t.match(await map('import copy -', '{}'), { code: 2, errors: 'not the output of lyre map get' })
   t.match(await map('import copy -', backup.slice(0, 50)), { code: 2, errors: 'cannot read' })
 })
+
+t.test('import writes nothing of a file that it would change', async (t) => {
+  const { map, door } = await simulate(t)
+  for (const [rest, errors] of [
+    [',{"key":"b","value":{"uid":36130543212345679}}]', /36130543212345679 would become/],
+    [',{"key":"b","value":1e999}]', /would become Infinity/],
+    [',{"key":"b","value":1,"expiresMs":5}]', /entry 2 has the unknown field "expiresMs"/],
+    [',{"key":"b","value":{"base64":"AQ=="},"isBytes":"false"}]', /entry 2.*true or false/],
+    [',{"key":"a","value":2}]', /entries 1 and 2 both have the key a/],
+    ['],"expiresInMs":5', /unknown field "expiresInMs"/],
+  ]) {
+    const file = `{"reply":"get","entries":[{"key":"a","value":1}${rest}}`
+    t.match(await map('import doors -', file), { code: 2, errors })
+  }
+  t.same(door.map.entries(), [])
+})
+
+t.test('import fails if it leaves out a stranded key, and writes the others', async (t) => {
+  const { map, door } = await simulate(t)
+  const file = {
+    reply: 'get',
+    entries: [{ key: 'a', value: 1 }],
+    stranded: [{ key: 'b', value: 2 }],
+  }
+  t.match(await map('import doors - --json', JSON.stringify(file)), {
+    code: 1,
+    text: '"left":["b"]',
+    errors: 'left out 1 stranded key of the file: b',
+  })
+  t.same([door.map.get('a'), door.map.get('b')], [1, undefined])
+})
+
+t.test('import shortens the expiry of a key whose value is the same', async (t) => {
+  const { run, map, door } = await simulate(t)
+  await run(door.map.set('a', 1, { expiresMs: 86_400_000 }))
+  await map(
+    'import doors -',
+    '{"reply":"get","entries":[{"key":"a","value":1,"expiresInMs":60000}]}',
+  )
+  t.ok(door.map.entries()[0].expiresInMs <= 60_000)
+})
