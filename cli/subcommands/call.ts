@@ -271,7 +271,15 @@ function reportFailure(
   // Use the handler's own message in JSON, because programs compare it.
   const why = json && error instanceof CallError ? error.reason : error.message
   const isUnnamed = isAll && !json && peer !== undefined && !why.includes(peer.name)
-  printError(sanitize(isUnnamed ? `${peer.name}: ${why}` : why), undefined, fieldsOf(peer))
+  const hints = hasReachedPeer(error) ? [] : undefined
+  printError(sanitize(isUnnamed ? `${peer.name}: ${why}` : why), hints, fieldsOf(peer))
+}
+
+/** If a call has reached a peer, advice on how to find nodes would mislead. */
+function hasReachedPeer(error: Error): boolean {
+  // The timeout of a call also names its peer.
+  const { peer, code } = error as Partial<CallError>
+  return peer !== undefined && code !== 'unreachable'
 }
 
 /** The fields of a JSON line that name a peer. */

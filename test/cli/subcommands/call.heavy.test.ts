@@ -90,3 +90,18 @@ t.test('call prints results that JSON cannot hold', async (t) => {
   const { text } = await lyre(['call', 'sim.read', '--json'], { simulation })
   t.equal(text, `{"reply":"value","value":${json},"uuid":"${nodes[0]?.uuid}","name":"ada"}`)
 })
+
+t.test('call gives advice about the network only if it has reached no server', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' })
+  serve(nodes[0], defineService('lamp'), {
+    dim: () => Promise.reject(new Error('too bright')),
+    hang: () => new Promise(() => {}),
+  })
+  // The hub does not exist, so the node has advice to give.
+  const flags = ['--gossip-connect', 'tcp://127.0.0.1:9', '--timeout', '20s']
+  const call = (words: string) => lyre(['call', ...words.split(' '), ...flags], { simulation })
+  t.match(await call('fan.stop'), { code: 1, errors: 'check that the hub runs' })
+  for (const words of ['lamp.dim', 'lamp.dim --all', 'lamp.hang', 'fan.stop --peer ada']) {
+    t.match(await call(words), { code: 1, errors: /^(lyre: .*\n)+$/ }, words)
+  }
+})
