@@ -26,6 +26,7 @@ import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { type DeviceRow, listingOf } from './device-presence.ts'
+import { findDuplicateServers, withDuplicateServers } from './duplicate-servers.ts'
 import { type Row, type Survey, surveyOf } from './node-summary.ts'
 
 /** The flags of `lyre status`. */
@@ -113,8 +114,10 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
     const endAt = network.now + wait
     const search = () => lyre.synced({ signal: visit.signal, timeoutMs })
     let synced = await search()
-    const takeSurvey = () => surveyOf(lyre, watch.list(), expect, optional, synced)
+    const takeSurvey = () =>
+      surveyOf(lyre, withDuplicateServers(lyre, watch.list()), expect, optional, synced)
     while (!isFinal(takeSurvey()) && network.now < endAt) await pause(POLL_MS)
+    await findDuplicateServers(lyre, { signal: visit.signal, timeoutMs: wait })
     let survey = takeSurvey()
     const known = survey.devices?.flatMap(({ name, roles }) => [name, ...roles]) ?? []
     for (const word of optional.filter((one) => !known.includes(one)))

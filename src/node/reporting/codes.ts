@@ -27,6 +27,8 @@ interface Codes {
   'contact-stuck': Code<'status' | 'event', 'problem'>
   /** The clock of a node is a minute or more from that of most others. The node that asks for the status finds this. */
   'clock-differs': Code<'status', 'warning'>
+  /** Nodes with a state folder share a name and a service. Only `lyre status` finds this. */
+  'server-duplicate': Code<'status', 'warning'>
   /** Loss: a peer read too slowly, and its queue was dropped. @see docs/guide/guarantees.md#queue-limits */
   'peer-too-slow': Code<'status', 'problem'>
   /** Loss: messages waited for a peer that did not come back. */

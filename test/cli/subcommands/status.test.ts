@@ -4,6 +4,7 @@ import t from 'tap'
 import { surveyOf } from '../../../cli/subcommands/status/node-summary.ts'
 import manifest from '../../../package.json' with { type: 'json' }
 import { vote } from '../../../src/libraries/leaders/index.ts'
+import { defineService, serve } from '../../../src/libraries/services/index.ts'
 import { Problems } from '../../../src/node/reporting/problems.ts'
 import { callCommand, lyre } from '../../support/command.ts'
 import { startNodes } from '../../support/simulation.ts'
@@ -206,4 +207,23 @@ t.test('a voter that never takes part is one line, and a loop has its name', asy
   const { text } = await status()
   t.match(text, /^watering .* voter Pump .* a node is called pump.* noticed by bed-1, bed-2$/m)
   t.match(text, /^pump .* a round of the probe failed/m)
+})
+
+t.test('nodes with a state get a warning if they share a name and a service', async (t) => {
+  const { simulation, status } = await house(t)
+  for (const [name, service, state] of [
+    ['door', 'lock', '/state'],
+    ['door', 'lock', '/state'],
+    ['door', 'bell', '/state'],
+    ['gate', 'lock', '/state'],
+    ['gate', 'lock', undefined],
+  ]) {
+    const node = simulation.createLyre({ name, state })
+    serve(node, defineService(service), { set() {} })
+    await simulation.runUntil(node.start())
+  }
+  const { code, lines } = await status()
+  const warnings = lines.filter((line) => line.includes('[server-duplicate]'))
+  t.same([code, warnings.length], [0, 2])
+  for (const line of warnings) t.match(line, /^door .* warning: 2 nodes called door serve lock/)
 })
