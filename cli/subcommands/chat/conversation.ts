@@ -114,7 +114,8 @@ export class Conversation {
       nameOf,
       sendLine: (group, line) => this.#sendLine(line, group),
     })
-    this.#received = new ReceivedFiles(lyre, { notice, refuse, nameOf, isIgnored })
+    const { interactive } = options
+    this.#received = new ReceivedFiles(lyre, { notice, refuse, nameOf, isIgnored, interactive })
     this.#whispers = new Whispers({
       context: () => this.#context,
       deliveries: this.deliveries,
@@ -356,10 +357,15 @@ export class Conversation {
           'nothing is sent: remove the space before the command, or begin with //',
         )
       }
+      if (line.trim() === '' || this.#received.answer(line)) return
+      // A second /get confirms or replaces the question of the first.
+      if (!line.startsWith('/') || parseCommand(line).names.join() !== 'get')
+        this.#received.dismiss()
+
       if (isBlockOfText(line)) this.#sendLine(line)
       else if (line.startsWith('//')) this.#sendLine(line.slice(1))
       else if (line.startsWith('/')) this.#command(line)
-      else if (line.trim() !== '' && !this.#received.answer(line)) this.#sendLine(line)
+      else this.#sendLine(line)
     } catch (error) {
       if (!(error instanceof UsageError)) throw error
       this.#refuse(error.message)

@@ -26,6 +26,8 @@ interface Question {
 
 /** The callbacks that ReceivedFiles needs. */
 export interface ReceivedFilesOptions extends Omit<RoomOffersOptions, 'announced'> {
+  /** Whether a person types the lines, and so sees if there is a question. */
+  readonly interactive: boolean
   /** Shows why a file was not saved. */
   refuse(line: string): void
 }
@@ -93,24 +95,24 @@ export class ReceivedFiles {
   answer(line: string): boolean {
     const [, yes, no] = /^\s*(?:(y|yes)|(n|no))\s*$/i.exec(line) ?? []
     const question = this.#question
-    if (question?.found.length === 0) this.dismiss()
     if (question === undefined || (yes ?? no) === undefined) return false
-    this.dismiss()
+    this.#question = undefined
     if (yes === undefined) this.#options.notice('nothing is saved')
     else if (question.found.length === 0) this.#options.refuse('there is nothing to save')
     else for (const found of question.found) void this.#run(this.#save(found, question.folder))
     return true
   }
 
-  /** Cancels the prompt, because a "yes" typed in another room is a message. */
+  /** Cancels the prompt, because a "yes" after another line or in another room is a message. */
   dismiss(): void {
+    if (this.#question?.found.length) this.#options.notice('nothing is saved; /get asks again')
     this.#question = undefined
   }
 
   async #ask(from: Peer | string | undefined, typed: string): Promise<void> {
     const { notice, nameOf } = this.#options
     // Open an empty prompt first: a script sends its "yes" even if no offer is found, and that line must not go to the room.
-    this.#question = { folder: '', found: [] }
+    this.#question = this.#options.interactive ? undefined : { folder: '', found: [] }
     const all = await this.#findOffers(from)
     const names = all.map(({ offer }) => offer.name)
     const wanted = splitName(typed, names)

@@ -9,8 +9,11 @@ import { sanitize } from '../../terminal/control-characters.ts'
 
 /** How a terminal writes an apostrophe between single quotes. */
 const APOSTROPHE = "'\\''"
-/** One of several paths: in single quotes, in double quotes, or with a backslash before each space. */
-const WORD = /'(?:'\\''|[^'])*'|"[^"]*"|(?:\\ |\S)+/g
+/**
+ * One of several paths: in single quotes, in double quotes, or with a backslash before each space.
+ * Terminals escape only ASCII spaces, and the name of a Mac's screenshot has another kind.
+ */
+const WORD = /'(?:'\\''|[^'])*'|"[^"]*"|(?:\\ |[^ \t\r\n])+/g
 
 /** Removes the quotes or backslashes that a terminal adds when a file is dragged into it. */
 export function unquote(typed: string): string {
@@ -66,7 +69,7 @@ export function splitName(
   typed: string,
   names: readonly string[],
 ): { readonly name: string | undefined; readonly folder: string } {
-  for (const { index } of [...typed.matchAll(/\s+|$/g)].reverse()) {
+  for (const { index } of [...typed.matchAll(/[ \t\r\n]+|$/g)].reverse()) {
     const name = unquote(typed.slice(0, index))
     if (name !== '' && names.includes(name)) return { name, folder: typed.slice(index).trim() }
   }

@@ -533,3 +533,23 @@ t.test('a chat keeps its lines under a new name, and in rooms that it joins', as
   await bob.shows('eva remembers 1 earlier line of OPS')
   t.match(await bob.shows('hello'), ' ago) [OPS] ada: hello')
 })
+
+t.test('only the next line answers the question of /get', async (t) => {
+  const folder = t.testdir({ a: 'x' })
+  const { ada, bob } = await startChats(t)
+  bob.type('/get')
+  await bob.shows('nobody offers')
+  bob.type('YES')
+  await t.resolves(ada.shows('YES'), 'without an offer, there is no question')
+
+  ada.type(`/send ${folder}/a`)
+  await bob.shows('offers a')
+  for (const line of ['what is it?', '/names']) {
+    bob.type(`/get ${folder}/in`)
+    await bob.shows('y or n')
+    bob.type(line)
+    await bob.shows('nothing is saved; /get asks again')
+    bob.type('YES')
+    await t.resolves(ada.shows('YES'))
+  }
+})

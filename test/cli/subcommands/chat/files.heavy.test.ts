@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { ReceivedFiles } from '../../../../cli/subcommands/chat/received-files.ts'
 import { SentFiles } from '../../../../cli/subcommands/chat/sent-files.ts'
-import { pathOf } from '../../../../cli/subcommands/chat/typed-paths.ts'
+import { pathOf, splitPaths } from '../../../../cli/subcommands/chat/typed-paths.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import type { Lyre } from '../../../../src/index.ts'
 import { listOffers } from '../../../../src/libraries/files/index.ts'
@@ -406,3 +406,10 @@ t.test(
     t.equal(bob.lines.at(-1), 'a is not saved yet; /get resumes it')
   },
 )
+
+t.test('only ASCII spaces separate dragged paths', async (t) => {
+  const names = ['9.41\u202fAM.png', 'a\u00a0b', 'a\u3000b']
+  const folder = t.testdir(Object.fromEntries(names.map((name) => [name, 'x'])))
+  const paths = names.map((name) => join(folder, name).replaceAll(' ', '\\ '))
+  t.same(splitPaths(paths.join(' ')), paths)
+})
