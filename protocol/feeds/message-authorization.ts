@@ -28,7 +28,7 @@ export interface Sender {
 export function admitMessage(sender: Sender, message: FeedMessage): FeedMessage | undefined {
   if (message.type === 'done') return admitAck(sender, message)
   if (message.type === 'handled') {
-    // An answer makes a reader skip entries, so it needs the right to offer them (feeds.md 10.7).
+    // An answer makes a reader skip entries, so it needs the right to offer them (feeds.md 10.3).
     const log = { origin: message.origin, isOwn: message.isWriter, ranges: [] }
     return sender.allows('keep') || mayOffer(sender, log) ? message : undefined
   }

@@ -176,7 +176,7 @@ export class FeedConfirmations {
       }
     })
     if (outcome !== true) throw withSite(new DeliveryError(`the entry ${text} ${outcome}`), site)
-    // A successor of the reader relies on this acknowledgement (feeds.md 10.6).
+    // A successor of the reader relies on this acknowledgement (feeds.md, section 10).
     if (id.to !== undefined) await this.#context.peerStates.save()
   }
 

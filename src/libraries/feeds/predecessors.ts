@@ -49,7 +49,7 @@ export class Predecessors {
   }
 
   /**
-   * Asks the nodes that have not answered yet, and waits for them (feeds.md 10.3).
+   * Asks the nodes that have not answered yet, and waits for them (feeds.md, section 10).
    * @returns undefined if all holders have left or are silent, so that the entries must wait.
    */
   async progressIn({ origin, writer }: HeldLog): Promise<EarlierProgress | undefined> {

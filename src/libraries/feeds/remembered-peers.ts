@@ -140,7 +140,7 @@ export class PeerStates {
     return hasChanged
   }
 
-  /** Notes addressed entries, to save their acknowledgements promptly (feeds.md 10.6). */
+  /** Notes addressed entries, to save their acknowledgements promptly (feeds.md, section 10). */
   expectAcks(origin: string, batches: readonly Batch[]): void {
     for (const { first, entries } of batches) {
       for (const [index, { to }] of entries.entries()) {

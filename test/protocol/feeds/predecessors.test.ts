@@ -39,7 +39,7 @@ t.test('a query and its answer have the bytes of the grammar (feeds.md 10.2)', a
   }
 })
 
-t.test('an answer counts only from the writer or a keeper (feeds.md 10.7)', async (t) => {
+t.test('an answer counts only from the writer or a keeper (feeds.md 10.3)', async (t) => {
   const counts = (right: string, isWriter: boolean, isForeign = false): boolean => {
     const sender = { allows: (it: string) => it === right, isForeign: () => isForeign }
     return admitMessage(sender, { ...HANDLED, isWriter }) !== undefined

@@ -36,7 +36,7 @@ async function breakCard(farm = new Farm()) {
   return { farm, panel, ids }
 }
 
-t.test('each new card skips delivered commands, and counts them (feeds.md 10.4)', async (t) => {
+t.test('each new card skips delivered commands, and counts them', async (t) => {
   const { farm, panel } = await breakCard()
   await panel.append('for all')
   const second = await valve(farm, 'card-2')
@@ -76,7 +76,7 @@ t.test('the first reader of a name gets its waiting commands without a warning',
 
 for (const isAwaited of [true, false]) {
   const when = isAwaited ? 'as delivered() resolves' : 'a second after a command'
-  t.test(`a power cut ${when} loses no acknowledgement (feeds.md 10.6)`, async (t) => {
+  t.test(`a power cut ${when} loses no acknowledgement`, async (t) => {
     const { farm, panel } = await breakCard()
     const old = await valve(farm, 'card-1')
     const id = await panel.append(5, TO_VALVE)
@@ -147,14 +147,14 @@ async function deliverThroughKeeper(): Promise<Farm> {
   return farm
 }
 
-t.test('a reader also asks the keepers of a writer (feeds.md 10.3)', async (t) => {
+t.test('a reader also asks the keepers of a writer', async (t) => {
   const farm = await deliverThroughKeeper()
   await farm.open('panel')
   await farm.open('barn', { keeper: true })
   t.same((await valve(farm, 'card-2')).values, [])
 })
 
-t.test('a reader names the absent keeper that may know more (feeds.md 10.5)', async (t) => {
+t.test('a reader names the absent keeper that may know more', async (t) => {
   const farm = await deliverThroughKeeper()
   await farm.open('panel')
   const next = await valve(farm, 'card-2')
