@@ -188,7 +188,13 @@ export type {
   Wire,
   Withdrawal,
 } from './peers/mailbox.ts'
-export type { SyncContacts, Synced, SyncOptions, SyncState } from './peers/member-sync.ts'
+export type {
+  KnownAnswers,
+  SyncContacts,
+  Synced,
+  SyncOptions,
+  SyncState,
+} from './peers/member-sync.ts'
 export {
   HARMONY_LIMITS,
   type HarmonyLimits,

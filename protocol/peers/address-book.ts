@@ -73,6 +73,11 @@ export class AddressBook {
     return this.#dialFailure !== 'none'
   }
 
+  /** Whether a dial has found that the peer does not listen, and none has reached it since. */
+  get isAbsent(): boolean {
+    return this.#absentCount > 0
+  }
+
   /** Whether we last sent over a connection that the peer dialled. */
   get hasShared(): boolean {
     return this.#hasShared

@@ -2,11 +2,11 @@
 // Spec: members.md 2.
 
 import { isLoopback } from '../base/addresses.ts'
-import type { Uuid } from '../base/bytes.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
 import { RecentMap } from '../base/recent-map.ts'
 import { NEVER } from '../base/time.ts'
 import type { PeerRecord } from './peer-record.ts'
+import { UnreachedNodes } from './unreached-nodes.ts'
 
 /**
  * How long a node listens for others if no peer can tell it who is there: two beacons of a node with default options. This is the only
@@ -18,6 +18,15 @@ export const LISTEN_MS = 2_000
 const MISSED_MS = 86_400_000
 const MISSED_MAX = 256
 const SEEDS_MAX = 1_024
+const GROUPS_MAX = 256
+
+/** A search for the members of one group that has ended. */
+interface GroupSearch {
+  /** Identifies the run of discovery during which it was made. */
+  readonly endAt: number
+  /** Whether a peer on another machine has expired since. */
+  hasLostMachine: boolean
+}
 
 /** The progress of one node's discovery. */
 export class Search {
@@ -29,22 +38,20 @@ export class Search {
   #expiredAt: RecentMap<string, number> | undefined
   /** The endpoints that this node has dialled as seeds. Undefined until it does. */
   #seeds: RecentMap<string, true> | undefined
-  /** The nodes on which a Sync has timed out. Undefined until that happens. */
-  #givenUp: RecentMap<Uuid, true> | undefined
+  /** The last search for the members of each group. Undefined until one has ended. */
+  #searches: RecentMap<string, GroupSearch> | undefined
+  readonly unreached = new UnreachedNodes()
 
-  /** Remembers a node on which a Sync has given up. Its peer record expires soon, and the next member list would make it look new. */
-  handleGivenUp(uuid: Uuid): void {
-    this.#givenUp ??= new RecentMap(MISSED_MAX)
-    this.#givenUp.set(uuid, true)
+  /** A Sync has searched for the members of a group (members.md 6). */
+  handleSearched(group: string): void {
+    this.#searches ??= new RecentMap(GROUPS_MAX)
+    this.#searches.set(group, { endAt: this.endAt, hasLostMachine: false })
   }
 
-  hasGivenUp(uuid: Uuid): boolean {
-    return this.#givenUp?.has(uuid) === true
-  }
-
-  /** A node that a Sync had given up on is a peer now. */
-  handleReached(uuid: Uuid): void {
-    this.#givenUp?.delete(uuid)
+  /** The last search for the members of a group, unless discovery has begun again since. */
+  lastFor(group: string): Readonly<GroupSearch> | undefined {
+    const last = this.#searches?.get(group)
+    return last?.endAt === this.endAt ? last : undefined
   }
 
   handleSeed(endpoint: string): void {
@@ -62,6 +69,7 @@ export class Search {
     if (isLoopback(host)) return
     this.#expiredAt ??= new RecentMap(MISSED_MAX)
     this.#expiredAt.set(host, now)
+    for (const search of this.#searches?.values() ?? []) search.hasLostMachine = true
   }
 
   /** Whether a machine has fallen silent, and has not come back. @param endpoints of this node and its present peers. */
@@ -78,7 +86,8 @@ export class Search {
     this.endAt = NEVER
     this.#expiredAt = undefined
     this.#seeds = undefined
-    this.#givenUp = undefined
+    this.#searches = undefined
+    this.unreached.clear()
   }
 }
 

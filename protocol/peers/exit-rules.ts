@@ -93,6 +93,7 @@ export function end(core: Core, peer: PeerRecord, ending: Ending): PendingConnec
   const newcomer = probe?.newcomer
   const isReplaced = ending.isReplaced === true || probe?.isReplaced === true
   const wasPresent = peer.present
+  core.search.unreached.keepHello(peer)
   // If our connection stays open, a resumable peer still reads everything written to it, so those messages are not lost.
   const isRead = keepsOutbound && peer.resumable
   if (core.change(peer, keepsOutbound ? 'lose-theirs' : 'end')) {
@@ -126,6 +127,7 @@ export function leave(
   core.groups.exit(peer)
   core.jams.remove(peer)
   core.presentCount--
+  core.search.unreached.delete(peer.uuid)
   if (cause === 'expired') core.search.handleExpired(peer, core.now)
   if (cause === 'goodbye') for (const sync of core.syncs) sync.handleGoodbye(peer.uuid)
   let lost = cause === 'stop' || isRead ? 0 : peer.mailbox.forsake()

@@ -7,7 +7,7 @@ import type { OwnEndpoint } from '../base/endpoints.ts'
 import { addPeer } from './dial-rules.ts'
 import { hostOf } from './discovery-progress.ts'
 import { askMembers, isSecondHand } from './member-list-responder.ts'
-import { isLocated, type Member, type MemberList, STANDINGS } from './members.ts'
+import { type Guest, isLocated, type Member, type MemberList, STANDINGS } from './members.ts'
 import { forget } from './peer-cleanup.ts'
 import type { Core } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
@@ -45,6 +45,7 @@ export class Witnesses {
   #listed = new Map<Uuid, ListedMember>()
   /** Whether a list names a node that our own gossip may never report. The lists then cannot count as complete. */
   #hasUnexplained = false
+  readonly #guests = new Map<Uuid, Guest>()
   readonly #dialled = new Set<Uuid>()
   /** Nodes that said goodbye during this wait. A list may be older than that. */
   readonly #left = new Set<Uuid>()
@@ -75,6 +76,20 @@ export class Witnesses {
       (way === 'gossip' || networks.every((own) => isUsed(way, this.#networkOf(own.endpoint))))
     const areSettled = searched.every(({ isSettled }) => isSettled)
     return presentCount > 0 && areSettled && !this.#hasUnexplained && search.ways.every(isCovered)
+  }
+
+  /** Whether a witness that has searched has sent its list. */
+  get haveAnswered(): boolean {
+    return [...this.#asked.values()].some(({ list }) => list?.hasSearched)
+  }
+
+  /** The last round trip to the slowest witness. */
+  get roundTripMs(): number {
+    return Math.max(0, ...[...this.#asked.keys()].map(({ liveness }) => liveness.roundTripMs ?? 0))
+  }
+
+  get guests(): ReadonlyMap<Uuid, Guest> {
+    return this.#guests
   }
 
   /** Whether this peer was asked for its list. If so, the Sync waits for its barrier. */
@@ -137,8 +152,10 @@ export class Witnesses {
     const listed = new Map<Uuid, ListedMember>()
     this.#listed = listed
     this.#hasUnexplained = false
+    this.#guests.clear()
     for (const [witness, { list }] of this.#asked) {
       if (list === undefined || !witness.present) continue
+      for (const guest of list.guests ?? []) this.#guests.set(guest.uuid, guest)
       for (const member of list.members) {
         const { uuid } = member
         if (uuid === options.uuid || this.#left.has(uuid)) continue

@@ -5,11 +5,12 @@ import { isLoopback } from '../base/addresses.ts'
 import { publicEndpoint } from '../base/endpoints.ts'
 import { WireError } from '../base/errors.ts'
 import { channelOfGroup, idleGroupOf, MEMBERS_GROUP } from '../channels/channels.ts'
-import type { Frames } from '../zre/zre.ts'
+import { type Frames, VISITOR_HEADER } from '../zre/zre.ts'
 import { hostOf, LISTEN_MS } from './discovery-progress.ts'
 import {
   decodeMembers,
   encodeMembers,
+  type Guest,
   LIST_BYTES_MAX,
   type Member,
   type MemberList,
@@ -51,12 +52,13 @@ export function handleMembers(core: Core, peer: PeerRecord, content: Frames): vo
 /** What this node knows of another one. @param group empty: all peers are members. */
 export function standingOf(peer: PeerRecord, group: string): Standing {
   if (!peer.present) return peer.unreachable === undefined && !peer.met ? 'entering' : 'unreachable'
-  if (group !== '' && !answersIn(peer, group)) return 'outside'
+  if (!answersIn(peer, group)) return 'outside'
   return peer.state === 'entered' ? 'member' : 'evasive'
 }
 
 /** Whether a peer is an active member of a group, and has not joined only to send requests or to observe (members.md 2.6). */
-function answersIn({ groups, headers }: PeerRecord, group: string): boolean {
+export function answersIn({ groups, headers }: PeerRecord, group: string): boolean {
+  if (group === '') return true
   const isLooking = headers[OBSERVER_HEADER] === 'yes' && channelOfGroup(group) === undefined
   return groups.has(group) && !groups.has(idleGroupOf(group)) && !isLooking
 }
@@ -107,7 +109,24 @@ function listFor(core: Core, asker: PeerRecord, group: string): MemberList {
     hasSearched: now >= search.endAt && !sharesBlindSpots,
     isSettled: !search.missesMachine(endpoints, now) && !others.some(isChanging),
     members: known.map((peer) => memberOf(peer, group)),
+    guests: known
+      .filter((peer) => isGuest(core, peer, asker, group))
+      .map((peer) => guestOf(peer, group)),
   }
+}
+
+/** Whether a member and the asker look like two laptops behind firewalls (members.md 2.7). */
+function isGuest(core: Core, peer: PeerRecord, asker: PeerRecord, group: string): boolean {
+  if (standingOf(peer, group) !== 'member') return false
+  const pair = [peer, asker]
+  if (!core.isCrowded && pair.every(({ addressBook }) => addressBook.isUndialable)) return true
+  const isProgramGroup = group !== '' && channelOfGroup(group) === undefined
+  return !isProgramGroup && pair.every(({ headers }) => Object.hasOwn(headers, VISITOR_HEADER))
+}
+
+function guestOf({ uuid, headers }: PeerRecord, group: string): Guest {
+  const isVisiting = group === '' && Object.hasOwn(headers, VISITOR_HEADER)
+  return { uuid, isOnlooker: isVisiting || headers[OBSERVER_HEADER] === 'yes' }
 }
 
 function memberOf(peer: PeerRecord, group: string): Member {

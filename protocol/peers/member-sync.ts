@@ -1,16 +1,18 @@
 // A Sync ("wait") lasts until this node has met all nodes that its peers know, and has their answers. It distinguishes "not heard yet" from
 // "not there".
-// Spec: members.md 5.
+// Spec: members.md 5 and 6.
 
 import { cut, type Uuid } from '../base/bytes.ts'
 import { publicGroups } from '../channels/channels.ts'
 import { NO_HEADERS } from '../zre/zre.ts'
+import { DIAL } from './dial-scheduler.ts'
 import { LISTEN_MS } from './discovery-progress.ts'
 import { Witnesses } from './member-list-collector.ts'
-import { isSecondHand, standingOf } from './member-list-responder.ts'
+import { answersIn, standingOf } from './member-list-responder.ts'
 import { isLocated, type Member, type MemberList, NAME_BYTES_MAX } from './members.ts'
 import type { Core } from './peer-machine-state.ts'
 import type { Peer, PeerRecord } from './peer-record.ts'
+import { mayBeMember } from './possible-members.ts'
 import { Barriers } from './sync-barriers.ts'
 
 /** The result of `lyre.synced()`. */
@@ -30,8 +32,21 @@ export interface SyncOptions {
   /**
    * How long to listen for nodes if no peer has a complete member list. `now`: from the beginning of this wait, because a broken network
    * may just have healed. `start`: from the start of the node. `never`: wait only for nodes that are already known or listed.
+   * `once`: like `now`, unless an earlier wait has searched for this group (members.md 6).
    */
-  readonly listens: 'now' | 'start' | 'never'
+  readonly listens: 'now' | 'once' | 'start' | 'never'
+  /** The longest time to wait, in milliseconds. Default: as long as there is progress. */
+  readonly timeoutMs?: number | undefined
+  /** What the caller knows already. It counts only after a search with `once`. */
+  readonly known?: KnownAnswers | undefined
+}
+
+/** Lets a caller that keeps the answers of nodes wait only for the others (members.md 6.4). */
+export interface KnownAnswers {
+  /** Whether the caller needs no answer of this node. */
+  has(uuid: Uuid): boolean
+  /** The peers to which the caller is about to send a request. */
+  readonly witnesses: readonly Uuid[]
 }
 
 /** Whether the hubs and seeds that the program has named have answered. `failed`: none of them can be reached. */
@@ -56,6 +71,10 @@ export class Sync {
   readonly #failed = new Set<Uuid>()
   /** The states that each awaited node has reached so far. Reaching a new state counts as progress. */
   readonly #reached = new Map<Uuid, Set<string>>()
+  /** Undefined unless an earlier wait has searched. */
+  readonly #known: KnownAnswers | undefined
+  /** Whether this wait relies on an earlier search, and so does not listen. */
+  readonly #isRepeat: boolean
   readonly #begunAt: number
   #steppedAt: number
   #progressAt: number
@@ -65,16 +84,27 @@ export class Sync {
   constructor(core: Core, options: SyncOptions, now: number) {
     this.#core = core
     this.#options = options
-    this.#barriers = new Barriers(core)
+    this.#barriers = new Barriers(core, (peer) => this.#isKnown(peer))
     this.#witnesses = new Witnesses(core, options.group)
     this.#begunAt = now
     this.#steppedAt = now
     this.#progressAt = now
-    this.#listensUntil = options.listens === 'now' ? now + LISTEN_MS : now
+
+    const isLater = options.listens === 'once' && core.search.lastFor(options.group) !== undefined
+    this.#known = isLater ? options.known : undefined
+    const listenMs = this.#known === undefined ? listenMsOf(core, options) : 0
+    this.#listensUntil = now + listenMs
+    this.#isRepeat = isLater && listenMs === 0
+
     for (const peer of core.peers.values()) {
       const hasFailed = peer.present ? peer.state !== 'entered' : peer.unreachable !== undefined
       if (hasFailed) this.#failed.add(peer.uuid)
-      if (peer.present) core.search.handleReached(peer.uuid)
+    }
+
+    // These questions leave before the requests of the caller, so the lists precede the replies.
+    for (const uuid of this.#known?.witnesses ?? []) {
+      const peer = core.peers.get(uuid)
+      if (peer !== undefined) this.#askForList(peer)
     }
   }
 
@@ -89,27 +119,52 @@ export class Sync {
   /** Sends what is due. Call it after the application has reacted to all events. */
   step(contacts: SyncContacts, now: number): SyncState {
     const { search, endpoint, options } = this.#core
+    const { group, listens, timeoutMs = Number.POSITIVE_INFINITY } = this.#options
     const hasStoodStill = now - this.#steppedAt > STANDSTILL_MS
     const isDeaf = endpoint === undefined || contacts === 'pending'
     if (hasStoodStill) this.#progressAt = now
     if (hasStoodStill || isDeaf) this.#listensUntil = now + LISTEN_MS
+
     this.#ask()
     const isVouched = contacts !== 'pending' && this.#witnesses.vouch
-    const missing = this.#missing(isVouched).filter((peer) => this.#mayHaveName(peer))
-    const awaited = missing.filter((peer) => this.#awaits(peer, now))
+    const unheard = this.#missing(isVouched).filter((peer) => this.#isWanted(peer))
+    const awaited = unheard.filter((peer) => this.#awaits(peer, now))
+    const missing = unheard.filter(
+      (peer) => !this.#isAbsentOnlooker(peer) || awaited.includes(peer),
+    )
     if (missing.length > 0) this.#witnesses.askAgain()
+
+    const needsNoSearch = isVouched || this.#known !== undefined
     const hasListened = now >= this.#listensUntil && this.#core.now >= search.endAt
-    const hasSearched = isVouched || hasListened || this.#options.listens === 'never'
+    const hasSearched = needsNoSearch || hasListened || listens === 'never'
     // Listening counts as progress too, because a scan takes longer than #patienceMs.
     if (!hasSearched && !isDeaf) this.#progressAt = now
     const isStuck = now - this.#progressAt >= this.#patienceMs
-    if (isStuck) for (const { uuid } of awaited) search.handleGivenUp(uuid)
-    const isOver = isStuck || now - this.#begunAt >= 2 * Math.max(options.expiredTimeoutMs, 30_000)
+    if (isStuck) for (const { uuid } of awaited) search.unreached.note(uuid, { isGivenUp: true })
+    const longestMs = Math.min(timeoutMs, 2 * Math.max(options.expiredTimeoutMs, 30_000))
+    const isOver = isStuck || now >= this.#begunAt + longestMs
+    const isFinal = isOver || (hasSearched && awaited.length === 0 && !this.#awaitsWitness())
     this.#steppedAt = now
+
+    // A wait that has run out of time counts too, or short waits would search for ever.
+    const couldHearAll = isVouched || (!isDeaf && this.#core.now >= search.endAt)
+    if (isFinal && couldHearAll && listens === 'once' && !this.#isRepeat)
+      search.handleSearched(group)
+    if (isFinal) this.#noteUnreached()
     return {
-      isComplete: hasSearched && missing.length === 0 && (isVouched || contacts === 'answered'),
+      isComplete: hasSearched && missing.length === 0 && (needsNoSearch || contacts === 'answered'),
       missing,
-      isFinal: isOver || (hasSearched && awaited.length === 0 && !this.#awaitsWitness()),
+      isFinal,
+    }
+  }
+
+  /** Keeps for later waits what the witnesses say of nodes that this one cannot dial. */
+  #noteUnreached(): void {
+    const { peers, search } = this.#core
+    for (const [uuid, { standing }] of this.#witnesses.listed) {
+      if (peers.get(uuid)?.unreachable === undefined || standing === 'entering') continue
+      search.unreached.note(uuid, { isIsolated: standing === 'unreachable' })
+      if (standing === 'member') search.unreached.note(uuid, { isGivenUp: true })
     }
   }
 
@@ -124,13 +179,30 @@ export class Sync {
     const present = [...this.#core.peers.values()].filter((peer) => peer.present)
     const matters = (peer: PeerRecord): boolean =>
       witnesses.has(peer) ||
-      (standingOf(peer, this.#options.group) !== 'outside' && this.#mayHaveName(peer))
+      (standingOf(peer, this.#options.group) !== 'outside' && this.#isWanted(peer))
+    // Members come first as witnesses, because the wait needs their answers anyway.
+    if (this.#isRepeat) present.sort((one, other) => Number(matters(other)) - Number(matters(one)))
+
     // Handle answers first, because a peer that has passed its barrier without a list frees a slot for another witness.
     for (const peer of present) if (witnesses.has(peer)) barriers.advance(peer)
     for (const peer of present) {
-      if (witnesses.consider(peer, (other) => barriers.hasPassed(other))) barriers.renew(peer)
-      else if (matters(peer)) barriers.advance(peer)
+      if (this.#known === undefined) this.#askForList(peer)
+      if (matters(peer)) barriers.advance(peer)
     }
+  }
+
+  /** Makes a peer a witness, if another one is needed. */
+  #askForList(peer: PeerRecord): void {
+    const barriers = this.#barriers
+    if (this.#witnesses.consider(peer, (other) => barriers.hasPassed(other))) barriers.renew(peer)
+  }
+
+  #isKnown({ uuid }: Pick<Peer, 'uuid'>): boolean {
+    return this.#known?.has(uuid) === true
+  }
+
+  #isWanted(peer: Pick<Peer, 'uuid' | 'name' | 'endpoint'>): boolean {
+    return this.#mayHaveName(peer) && !this.#isKnown(peer)
   }
 
   /** Whether a node may have the wanted name. Loose, because the endpoint stands in for an unknown name, and lists truncate names. */
@@ -142,15 +214,18 @@ export class Sync {
 
   /** Whether a witness has yet to answer. Even a witness outside the group is awaited, because its list may name a member. */
   #awaitsWitness(): boolean {
+    const hasEnough = this.#isRepeat && this.#witnesses.haveAnswered
+    const isNeeded = (peer: PeerRecord): boolean =>
+      this.#witnesses.has(peer) && (!hasEnough || answersIn(peer, this.#options.group))
     return [...this.#core.peers.values()].some(
-      (peer) =>
-        this.#witnesses.has(peer) && peer.state === 'entered' && !this.#barriers.hasPassed(peer),
+      (peer) => isNeeded(peer) && peer.state === 'entered' && !this.#barriers.hasPassed(peer),
     )
   }
 
   #missing(isVouched: boolean): Peer[] {
     const { peers } = this.#core
-    const { listed } = this.#witnesses
+    const { listed, haveAnswered: hasList } = this.#witnesses
+    const evidence = { group: this.#options.group, isRepeat: this.#isRepeat, hasList, isVouched }
     const missing: Peer[] = []
     for (const peer of peers.values()) {
       const member = listed.get(peer.uuid)
@@ -160,7 +235,7 @@ export class Sync {
         if (standing !== 'outside' && !hasAnswered) missing.push(peer.view())
       } else if (member?.standing === 'member' || member?.standing === 'evasive') {
         missing.push({ ...this.#viewOf(member), state: peer.state })
-      } else if (this.#isThere(peer, member, isVouched)) {
+      } else if (mayBeMember(this.#core, peer, member?.standing, evidence)) {
         missing.push({ ...peer.view(), name: peer.name || member?.name || peer.endpoint })
       }
     }
@@ -170,29 +245,15 @@ export class Sync {
     return missing
   }
 
-  /** Whether to wait for a node that is not our peer yet, and that no witness lists as a member (members.md 5.2). */
-  #isThere(peer: PeerRecord, member: Member | undefined, isVouched: boolean): boolean {
-    const { refusals, options, now } = this.#core
-    if (peer.isSeed || member?.standing === 'outside') return false
-    if (refusals.at(peer.endpoint, now) !== undefined) return false
-    if (peer.heard || (peer.contact === 'greeted' && peer.named)) return true
-    if (member?.standing === 'unreachable') return false
-    if (member?.standing === 'entering') return true
-    const isUntried = peer.unreachable === undefined && !peer.met
-    if (isSecondHand(peer)) return isUntried && !isVouched
-    const isRequired = peer.source === 'manual' && !peer.met
-    return isUntried || isRequired || now - peer.liveness.beaconAt < options.evasiveTimeoutMs / 2
-  }
-
   /** Whether a missing node may still answer. Also records that node's progress. */
   #awaits({ uuid, state }: Peer, now: number): boolean {
     const peer = this.#core.peers.get(uuid)
     const member = this.#witnesses.listed.get(uuid)
-    const hasFailed = this.#failed.has(uuid) || this.#core.search.hasGivenUp(uuid)
+    const hasFailed = this.#failed.has(uuid) || this.#core.search.unreached.about(uuid).isGivenUp
     const isHopeless = peer?.present
       ? state !== 'entered'
       : member?.standing === 'evasive' || member?.isAwaited === false || hasFailed
-    if (isHopeless) return false
+    if (isHopeless || this.#isBlockedGuest(uuid, now)) return false
     let reached = this.#reached.get(uuid)
     // Nodes that keep coming must not prolong the wait for ever.
     if (reached === undefined && this.#isLate(now)) return false
@@ -204,6 +265,20 @@ export class Sync {
     if (isSending || !reached.has(stage)) this.#progressAt = now
     reached.add(stage)
     return true
+  }
+
+  /** Whether a guest has had the time to connect, and has not done so (members.md 5.8). */
+  #isBlockedGuest(uuid: Uuid, now: number): boolean {
+    const core = this.#core
+    const peer = core.peers.get(uuid)
+    if (!this.#witnesses.guests.has(uuid) || peer?.heard || peer?.isUp) return false
+    const triedMs = peer === undefined ? now - this.#begunAt : core.now - peer.sinceAt
+    return triedMs >= LISTEN_MS + DIAL.roundTripCount * this.#witnesses.roundTripMs
+  }
+
+  #isAbsentOnlooker({ uuid }: Peer): boolean {
+    if (this.#core.peers.get(uuid)?.present) return false
+    return this.#witnesses.guests.get(uuid)?.isOnlooker === true
   }
 
   #isLate(now: number): boolean {
@@ -222,4 +297,15 @@ export class Sync {
       state: 'discovered',
     }
   }
+}
+
+/** How long a wait listens from its beginning, unless witnesses vouch (members.md 5.1 and 6.1). */
+function listenMsOf({ search, peers, now }: Core, { group, listens }: SyncOptions): number {
+  if (listens !== 'once') return listens === 'now' ? LISTEN_MS : 0
+  const last = search.lastFor(group)
+  const members = [...peers.values()].filter((peer) => peer.present && answersIn(peer, group))
+  if (last === undefined || last.hasLostMachine || members.length === 0) return LISTEN_MS
+
+  // Machines often start together, so more members may follow one that has just entered.
+  return members.reduce((ms, { sinceAt }) => Math.max(ms, sinceAt + LISTEN_MS - now), 0)
 }

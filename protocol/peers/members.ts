@@ -25,6 +25,13 @@ export interface Member {
   readonly isAnnounced: boolean
 }
 
+/** A member that a firewall may well keep from the asker (members.md 2.7). */
+export interface Guest {
+  readonly uuid: Uuid
+  /** Whether its headers say that it only looks at the network. */
+  readonly isOnlooker: boolean
+}
+
 /** Asks a peer for its list. */
 export interface MemberQuestion {
   readonly type: 'question'
@@ -46,6 +53,7 @@ export interface MemberList {
   /** False if the witness's set of peers has just changed, or if a machine that it knew has gone silent. */
   readonly isSettled: boolean
   readonly members: readonly Member[]
+  readonly guests?: readonly Guest[]
 }
 
 /** The size limit of a list, enough for more than 2,000 nodes. */
@@ -56,6 +64,7 @@ export const STANDINGS = ['unreachable', 'entering', 'evasive', 'outside', 'memb
 
 const [QUESTION, LIST] = [1, 2]
 const [HAS_SEARCHED, IS_SETTLED] = [1, 2]
+const HAS_GUESTS = 4
 /** A flag in the same byte as the standing. */
 const IS_ANNOUNCED = 0x80
 /** Names in a list are truncated to this length. */
@@ -70,8 +79,12 @@ export function isLocated(standing: Standing): boolean {
 export function encodeMembers(message: MemberQuestion | MemberList): Uint8Array {
   const writer = new Writer().u8(message.type === 'list' ? LIST : QUESTION).text1(message.group)
   if (message.type === 'question') return writer.u32(message.bytesMax).finish()
-  const { ways, hasSearched, isSettled, members } = message
-  writer.u8((hasSearched ? HAS_SEARCHED : 0) | (isSettled ? IS_SETTLED : 0)).u8(ways.length)
+  const { ways, hasSearched, isSettled, members, guests = [] } = message
+  const flags =
+    (hasSearched ? HAS_SEARCHED : 0) |
+    (isSettled ? IS_SETTLED : 0) |
+    (guests.length > 0 ? HAS_GUESTS : 0)
+  writer.u8(flags).u8(ways.length)
   for (const way of ways) writer.text1(way)
   writer.u32(members.length)
   for (const { uuid, standing, endpoint, name, isAnnounced } of members) {
@@ -80,6 +93,8 @@ export function encodeMembers(message: MemberQuestion | MemberList): Uint8Array 
       .u8(STANDINGS.indexOf(standing) | (isAnnounced ? IS_ANNOUNCED : 0))
     if (isLocated(standing)) writer.text1(cut(endpoint, 255)).text1(cut(name, NAME_BYTES_MAX))
   }
+  if (guests.length > 0) writer.u32(guests.length)
+  for (const { uuid, isOnlooker } of guests) writer.bytes(uuidToBytes(uuid)).u8(Number(isOnlooker))
   return writer.finish()
 }
 
@@ -97,7 +112,16 @@ export function decodeMembers([bytes]: Frames): MemberQuestion | MemberList {
   const members: Member[] = []
   for (let left = reader.u32(); left > 0; left--) members.push(readMember(reader))
   const [hasSearched, isSettled] = [(flags & HAS_SEARCHED) !== 0, (flags & IS_SETTLED) !== 0]
-  return { type: 'list', group, ways, hasSearched, isSettled, members }
+  const list: MemberList = { type: 'list', group, ways, hasSearched, isSettled, members }
+  return (flags & HAS_GUESTS) === 0 ? list : { ...list, guests: readGuests(reader) }
+}
+
+function readGuests(reader: Reader): Guest[] {
+  const guests: Guest[] = []
+  for (let left = reader.u32(); left > 0; left--) {
+    guests.push({ uuid: bytesToUuid(reader.bytes(16)), isOnlooker: reader.u8() === 1 })
+  }
+  return guests
 }
 
 function readMember(reader: Reader): Member {

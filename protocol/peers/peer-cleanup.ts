@@ -23,6 +23,7 @@ export function discardMessages(core: Core, peer: PeerRecord): void {
 /** Removes all data of a peer. @param uuid if the peer was a seed, the node that was found there. */
 export function forget(core: Core, peer: PeerRecord, reason: string, uuid?: Uuid): void {
   const { endpoint, isSeed, contact } = peer
+  core.search.unreached.keepHello(peer)
   core.connections.closeOutbound(peer, reason)
   core.connections.closeInbound(peer, reason)
   const newcomer = core.probes.close(peer)?.newcomer

@@ -23,12 +23,15 @@ const ROUNDS_MAX = 3
 /** The barriers of one Sync. */
 export class Barriers {
   readonly #core: Core
+  readonly #isKnown: (peer: PeerRecord) => boolean
   readonly #open = new Map<PeerRecord, Barrier>()
   /** The peers that have passed their barrier, each with the time at which it entered. */
   readonly #passed = new Map<PeerRecord, number>()
 
-  constructor(core: Core) {
+  /** @param isKnown whether the caller has the answers of a peer, so that one round is enough. */
+  constructor(core: Core, isKnown: (peer: PeerRecord) => boolean) {
     this.#core = core
+    this.#isKnown = isKnown
   }
 
   /** Whether a present peer has answered everything that we sent. A non-Lyre node always passes, because only its HELLO is needed. */
@@ -41,9 +44,10 @@ export class Barriers {
     if (this.hasPassed(peer)) return
     const { mailbox, sinceAt } = peer
     const barrier = this.#open.get(peer)
+    const roundsMax = this.#isKnown(peer) ? 1 : ROUNDS_MAX
     if (barrier?.enteredAt !== sinceAt) this.#beginRound(peer, 1)
     else if (mailbox.answerCount < barrier.pingCount) this.#ping(peer, barrier)
-    else if (mailbox.contentCount > barrier.contentCount && barrier.roundCount < ROUNDS_MAX) {
+    else if (mailbox.contentCount > barrier.contentCount && barrier.roundCount < roundsMax) {
       this.#beginRound(peer, barrier.roundCount + 1)
     } else {
       this.#open.delete(peer)

@@ -102,7 +102,7 @@ export class Lists {
     this.peek(list.read)
     const group = list.channel === undefined ? '' : groupOfChannel(list.channel)
     const { signal, timeoutMs } = options
-    const synced = await this.sync({ group, listens: 'now', signal, timeoutMs })
+    const synced = await this.sync({ group, listens: 'once', signal, timeoutMs })
     return { items: this.peek(list.read), ...synced }
   }
 

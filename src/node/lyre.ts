@@ -662,7 +662,16 @@ export class Lyre extends EventEmitter<LyreEvents> {
     if (group !== undefined) checkGroup(group)
     return this.#node
       .openLists()
-      .sync({ group: group ?? '', name, listens: 'now', signal, timeoutMs })
+      .sync({ group: group ?? '', name, listens: 'once', signal, timeoutMs })
+  }
+
+  /**
+   * Whether lists such as peers() and values() are still filling: discovery has just begun, or a
+   * node that it found has yet to connect or answer. Unlike synced(), it asks no peer.
+   */
+  isSearching(): boolean {
+    if (this.#harmony.isSearching(this.clock.now()) || this.#harmony.isMeeting) return true
+    return this.#node.channels?.awaitsAnyOpening === true
   }
 
   /**

@@ -28,8 +28,9 @@ export async function awaitSync(
   { timeoutMs, ...limits }: WaitLimits,
 ): Promise<Synced> {
   checkSignal(limits.signal)?.throwIfAborted()
-  const endAt = clock.now() + timeoutMs
-  const sync = harmony.sync(options, driver.now())
+  const begunAt = driver.now()
+  const endAt = begunAt + timeoutMs
+  const sync = harmony.sync({ ...options, timeoutMs }, begunAt)
   let result: Synced | undefined
   let isDue = false
   // Each step runs in a later turn of the event loop, so that libraries have first sent their reactions to an event.
@@ -37,7 +38,7 @@ export async function awaitSync(
     const now = driver.now()
     const { isFinal, isComplete, missing } = sync.step(driver.contacts(), now)
     isDue = false
-    if (isFinal || now >= endAt) result = { isComplete, missing }
+    if (isFinal) result = { isComplete, missing }
     else timer.set(Math.min(endAt, now + STEP_MS))
     driver.run()
     if (result !== undefined) waiters.settle()

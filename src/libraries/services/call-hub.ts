@@ -84,7 +84,8 @@ export class Hub {
     this.#guard = new JsonGuard(limits.jsonBytesMax, lyre.name)
     this.#channel = scope.channel(CALLS_CHANNEL)
     this.serverSync = new ServerSync(scope, this.#channel, {
-      isServer: (uuid) => this.#caller.servers.get(uuid) !== undefined,
+      servicesOf: (uuid) => this.#caller.servers.get(uuid) && this.#announcements.servicesOf(uuid),
+      serversOf: (service) => this.serversOf(service),
       spread: () => this.#sendWaiting(),
     })
     this.#caller = new Caller(

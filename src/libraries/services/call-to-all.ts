@@ -51,7 +51,8 @@ export class CallToAll {
     this.#target = target
     this.#args = args
     this.#site = site
-    if (hub.serverSync.isCurrent && hub.serversOf(target.service).length > 0) this.#callNew()
+    const { service } = target
+    if (hub.serverSync.isCurrent(service) && hub.serversOf(service).length > 0) this.#callNew()
     else this.#beginSearch()
   }
 
@@ -79,18 +80,19 @@ export class CallToAll {
 
   /** If the first server appears after the wait for all nodes, wait again, because servers that start together announce together. */
   #callAndSync(leftMs: number): void {
-    this.#callNew()
-    if (this.#called.size === 0 && this.#emptyResult !== undefined) return
+    const hasServer = this.#called.size > 0 || this.#hub.serversOf(this.#target.service).length > 0
+    if (!hasServer && this.#emptyResult !== undefined) return
     const end = (synced: Synced): void => {
       this.#syncWait = undefined
       if (this.#called.size > 0) this.#endSearch(synced)
       else this.#emptyResult = synced
     }
-    this.#syncWait ??= this.#hub.serverSync.take(this.#target.timeoutMs, Math.max(0, leftMs)).then(
+    this.#syncWait ??= this.#hub.serverSync.take(this.#target, Math.max(0, leftMs)).then(
       end,
       // The wait rejects if the node stops. Just end the search, because each running call reports the stop itself.
       () => end({ isComplete: true, missing: [] }),
     )
+    this.#callNew()
   }
 
   #callNew(): void {
@@ -142,7 +144,7 @@ export class CallToAll {
     const { serverSync, lyre } = this.#hub
     const request = this.#target
     for (const peer of missing) {
-      if (this.#called.has(peer.uuid) || serverSync.hasHeard(peer.uuid)) continue
+      if (this.#called.has(peer.uuid) || serverSync.hasHeard(peer.uuid, request.service)) continue
       const error = new CallError(
         'unreachable',
         `${peer.name} did not answer, and may serve it`,

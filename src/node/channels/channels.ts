@@ -122,6 +122,11 @@ export class Channels {
     this.#node.whisper(uuid, [prefix, message], this.#sessionWith(uuid))
   }
 
+  /** Whether awaitsOpening() holds for any channel. */
+  get awaitsAnyOpening(): boolean {
+    return [...this.#channels.keys()].some((name) => this.awaitsOpening(name))
+  }
+
   /** Whether a responsive peer has joined the group of this open channel, but has not opened the channel to this node yet. */
   awaitsOpening(name: string): boolean {
     const isAwaited = ({ uuid, state }: Peer) =>

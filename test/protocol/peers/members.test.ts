@@ -53,9 +53,9 @@ class Node extends Machine {
     return this.state
   }
 
-  begin({ group = '', listens = 'now', name } = {}) {
+  begin({ group = '', listens = 'now', ...more } = {}) {
     this.sent = []
-    this.sync = this.harmony.sync({ group, listens, name }, this.now)
+    this.sync = this.harmony.sync({ group, listens, ...more }, this.now)
     return this.step()
   }
 
@@ -94,6 +94,14 @@ class Node extends Machine {
     return this.step()
   }
 
+  /** Lets a first wait run out of time, so that the next one is a later wait. */
+  search(group = '') {
+    this.begin({ group, listens: 'once', timeoutMs: 0 })
+    for (const peer of this.take('ping')) this.say(-peer, { type: 'ping-ok' })
+    this.sync.close()
+    this.sync = undefined
+  }
+
   /** Peer 1 asks this node. */
   ask(question = {}) {
     this.sent = []
@@ -123,6 +131,10 @@ t.test('the messages have the bytes of the grammar (members.md 1.2)', async (t) 
   for (const [message, hex] of [
     [question, '01014700000100'],
     [list, listHex],
+    [
+      { ...list, members: [], guests: [{ uuid: uuidOf(2), isOnlooker: true }] },
+      `0200050101670000000000000001${uuidOf(2)}01`,
+    ],
   ]) {
     t.equal(toHex(encodeMembers(message)), hex)
     t.same(decodeMembers([fromHex(`${hex}ff`), fromHex('00')]), message)
@@ -521,4 +533,104 @@ t.test('a wait ends without progress, and in any case (members.md 5.5)', async (
   busy.pass(13_000)
   busy.discover(2)
   t.same(busy.answer(1), { isComplete: false, missing: [endpointOf(2)], isFinal: true })
+})
+
+t.test('a node whose HELLO lacks the group is not missing (members.md 5.6)', async (t) => {
+  const node = new Node(0)
+  const missing = () => ['G', 'H', ''].map((group) => node.begin({ group }).missing.length)
+  node.greet(-1, 1, { groups: ['H'] })
+  t.same(missing(), [0, 1, 1])
+  node.pass(60_000)
+  node.discover(1)
+  t.same(missing(), [0, 1, 1], 'also when it is discovered again')
+})
+
+t.test('a node whose port has closed is not missing (members.md 5.7)', async (t) => {
+  const node = new Node(1)
+  node.discover(2)
+  node.link(2, { type: 'lost', reason: 'refused', nobodyListens: true })
+  node.begin()
+  t.same(node.answer(1).missing, [endpointOf(2)], 'without a witness, it may be a firewall')
+  t.same(node.list(1), DONE)
+})
+
+t.test('a witness marks a visitor as a guest for another visitor (members.md 2.7)', async (t) => {
+  const visitor = { groups: ['G', '~lyre/c'], headers: { 'lyre-visitor': 'yes' } }
+  const node = new Node(3, { hello: { 1: visitor, 2: visitor } })
+  t.same(node.ask().guests, [{ uuid: uuidOf(2), isOnlooker: true }])
+  t.same(node.ask({ group: '~lyre/c' }).guests, [{ uuid: uuidOf(2), isOnlooker: false }])
+  t.equal(node.ask({ group: 'G' }).guests, undefined)
+  t.equal(new Node(2, { hello: { 2: visitor } }).ask().guests, undefined)
+})
+
+t.test('a guest is awaited briefly, and an onlooker is not named (members.md 5.8)', async (t) => {
+  for (const ways of [[BEACON], ['gossip']]) {
+    const node = new Node(1, { ways })
+    const guests = [2, 3].map((peer) => ({ uuid: uuidOf(peer), isOnlooker: peer === 3 }))
+    node.begin()
+    node.list(1, [member(2), member(3)], { ways, guests })
+    node.answer(1)
+    t.has(node.pass(1_900), { missing: ['p2', 'p3'], isFinal: false })
+    t.same(node.pass(200), { isComplete: false, missing: ['p2'], isFinal: true })
+  }
+})
+
+t.test('a later wait listens only if more members may turn up (members.md 6.1)', async (t) => {
+  const listensAfter = (act, group = '') => {
+    const node = new Node(2)
+    node.search(group)
+    act(node)
+    node.begin({ group, listens: 'once' })
+    return !node.answer(...node.take('ping')).isFinal
+  }
+  const expire = (node) => [node.alive.delete(2), node.pass(40_000)]
+  const move = (node) => node.harmony.handleSearch({ ways: [BEACON], ms: 0 }, node.now)
+  t.notOk(listensAfter(() => {}))
+  t.ok(
+    listensAfter(() => {}, 'G'),
+    'the group is empty',
+  )
+  t.ok(
+    listensAfter((node) => node.enter(3)),
+    'a member has just entered',
+  )
+  t.ok(listensAfter(expire), 'a machine is lost')
+  t.ok(listensAfter(move), 'discovery has begun again')
+})
+
+t.test('a later wait is content with the list of a member (members.md 6.2)', async (t) => {
+  const node = new Node(3, { hello: { 3: { groups: ['G'] } } })
+  node.search('G')
+  node.discover(4, endpointOf(4), 'gossip')
+  node.begin({ group: 'G', listens: 'once' })
+  t.same(node.take('shout'), [3, 1])
+  node.list(3, [], { group: 'G', isSettled: false })
+  t.same(node.answer(3), DONE)
+})
+
+t.test('new dials to a failed node delay no later wait (members.md 5.3 and 6.3)', async (t) => {
+  const node = new Node(1)
+  const ask = (standing) => {
+    node.begin({ listens: 'once' })
+    node.list(1, [member(2, standing), member(3)])
+    return node.answer(1)
+  }
+  for (const peer of [2, 3]) node.discover(peer)
+  node.pass(6_000)
+  ask('unreachable')
+  node.sync = undefined
+  node.pass(60_000)
+  for (const peer of [2, 3]) node.discover(peer)
+  t.same(ask('entering'), { isComplete: false, missing: ['p3'], isFinal: true })
+})
+
+t.test('a later wait awaits only nodes whose answers are unknown (members.md 6.4)', async (t) => {
+  const node = new Node(3)
+  const known = { has: (uuid) => uuid !== uuidOf(3), witnesses: [uuidOf(2)] }
+  node.search()
+  node.contacts = 'failed'
+  t.same(node.begin({ listens: 'once', known }).missing, ['p3'])
+  t.same([node.take('shout'), node.take('ping')], [[2], [2, 3]])
+  node.whisper(2, 'call')
+  t.same(node.answer(2, 3), DONE)
 })

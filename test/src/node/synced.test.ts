@@ -2,7 +2,14 @@
 
 import t from 'tap'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
-import { all, serve, servers, use, watchServers } from '../../../src/libraries/services/index.ts'
+import {
+  all,
+  defineService,
+  serve,
+  servers,
+  use,
+  watchServers,
+} from '../../../src/libraries/services/index.ts'
 import { DOOR, equip, QUESTIONS, startDoors } from '../../support/fleet.ts'
 
 const namesOf = (peers) => peers.map(({ name }) => name).sort()
@@ -286,3 +293,43 @@ t.test(
       t.same(await warningsOf(program), [], name)
   },
 )
+
+t.test('a later all() ignores a server of another service, but names a new door', async (t) => {
+  const { simulation } = await startDoors(t, 1)
+  const { lyre: worker } = await startLaptop(simulation, { name: 'worker' })
+  serve(worker, defineService('thumbnails'), { make: () => true })
+  const { lyre } = await startLaptop(simulation)
+  await simulation.runUntil(repliesOf(lyre))
+
+  simulation.partition([[lyre], [worker]])
+  for (const silentMs of [2_100, 60_000]) {
+    await simulation.run(silentMs)
+    const begunAt = simulation.now
+    t.same(await simulation.runUntil(repliesOf(lyre)), ['door-1 locked'])
+    t.ok(simulation.now - begunAt < 10, `after ${silentMs} ms of silence`)
+  }
+
+  const door = simulation.createLyre({ name: 'door-2' })
+  serve(door, DOOR, { lock: () => 'locked' })
+  simulation.partition([[lyre], [door]])
+  await simulation.runUntil(door.start())
+  await simulation.run(5_000)
+  t.same(await simulation.runUntil(repliesOf(lyre)), ['door-1 locked', 'door-2 unreachable'])
+})
+
+t.test('two nodes that no peer can dial name each other without a long wait', async (t) => {
+  const { simulation, doors, ask } = await startDoors(t, 1)
+  const behindNat = (host) => ({
+    beacon: false,
+    seeds: [doors[0].endpoint],
+    advertise: `tcp://10.0.250.${host}:50000`,
+  })
+  const { lyre: other } = await startLaptop(simulation, { name: 'other', ...behindNat(1) })
+  await simulation.run(10_000)
+  const answer = await ask((lyre) => {
+    lyre.requirePeer({ uuid: other.uuid, endpoint: other.endpoint })
+    return synced(lyre)
+  }, behindNat(2))
+  t.has(answer, { isComplete: false, missing: ['other'] })
+  t.ok(answer.tookMs < 3_000, `it took ${answer.tookMs} ms`)
+})
