@@ -41,7 +41,7 @@ export class Queries {
   readonly #signal: AbortSignal
   /** Whether the program has waited for all nodes, and so knows how to get a complete answer. */
   #hasWaited = false
-  /** When each kind of query was made, or undefined if it was made more than once. */
+  /** When each kind of query was made too early. Undefined if it was in time, or was repeated. */
   readonly #askedAt = new Map<string, number | undefined>()
 
   /** @param signal ends a wait. */
@@ -56,8 +56,13 @@ export class Queries {
     const { verb } = command
     const { complete = verb === 'synced', timeoutMs } = command.fields as QueryFields
     this.#hasWaited ||= complete
-    this.#askedAt.set(verb, this.#askedAt.has(verb) ? undefined : this.#lyre.clock.now())
-    if (!complete) return this.#snapshot(command)
+    if (!complete) {
+      const reply = this.#snapshot(command)
+      // The query comes first, because it may open the channel over which its items arrive.
+      const isDoubtful = !this.#askedAt.has(verb) && this.#lyre.isSearching()
+      this.#askedAt.set(verb, isDoubtful ? this.#lyre.clock.now() : undefined)
+      return reply
+    }
     return this.#find(command, { timeoutMs, signal }).then(
       (fields) => ({ reply: verb, ...fields }),
       (error: unknown) => {

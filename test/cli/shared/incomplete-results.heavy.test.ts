@@ -198,3 +198,14 @@ t.test('an unreachable bystander delays no command for one peer or one map', asy
     t.ok(tookMs < 1_000, `${words} took ${tookMs} ms`)
   }
 })
+
+t.test('pipe doubts a late snapshot only if its items have yet to arrive', async (t) => {
+  const { run } = await start(t)
+  const isDoubted = async (verb) => {
+    const { json } = await run('pipe', `{"waitForPeers":9,"timeoutMs":3000}\n{"${verb}":true}\n`)
+    t.ok(json.some(({ reply }) => reply === verb))
+    return json.some(({ code }) => code === 'list-incomplete')
+  }
+  t.notOk(await isDoubted('peers'))
+  t.ok(await isDoubted('services'))
+})
