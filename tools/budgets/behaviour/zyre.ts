@@ -6,6 +6,7 @@ import type { Address, CompleteHost, Stream, StreamHandlers } from 'lyre/sim'
 import type { Field } from './field.ts'
 
 const BEACON_INTERVAL_MS = 1_000
+const CLOSED_PORT = 50_000
 
 type Send = (command: ZreCommand) => void
 
@@ -28,13 +29,14 @@ export class Zyre {
     this.#host = simulation.createHost({ machine: this.machine })
   }
 
-  /** Starts the node in the group `all`. */
-  async start(): Promise<this> {
+  /** Starts the node in the group `all`. @param options `isDialable`: false closes its port. */
+  async start({ isDialable = true } = {}): Promise<this> {
     const { BEACON_PORT, encodeBeacon } = this.#field.protocol
     const { streams, datagrams, clock } = this.#host
-    const { port } = await streams.listen({ address: '0.0.0.0', port: 0 }, (stream) =>
+    const server = await streams.listen({ address: '0.0.0.0', port: 0 }, (stream) =>
       this.#accept(stream),
     )
+    const port = isDialable ? server.port : CLOSED_PORT
     const socket = await datagrams.open(
       { address: '0.0.0.0', port: BEACON_PORT, shared: true, broadcast: true },
       { receive: (bytes, { address }) => this.#handleBeacon(bytes, address), fail: () => {} },
