@@ -18,6 +18,8 @@ declare global {
 
 /** Everything that a node uses of its surroundings. */
 export interface Host {
+  /** The operating system, as in `process.platform`. Without it, advice names tools of Linux. */
+  readonly platform?: string
   readonly clock: Clock
   readonly datagrams: Datagrams
   readonly streams: Streams

@@ -188,13 +188,14 @@ export class Driver {
 
   /** All that this node knows now. */
   diagnostics(): Diagnostics {
-    const { uuid, name, harmony } = this.#node
+    const { uuid, name, harmony, host } = this.#node
     const { mesh, watcher } = this.#session ?? {}
     const { peers, messages, dials, arrivals, counters } = harmony.diagnostics(this.now())
     const { connections, counters: meshCounters } = mesh?.diagnostics() ?? { connections: 0 }
     return {
       uuid,
       name,
+      ...(host.platform !== undefined && { platform: host.platform }),
       state: this.#phase,
       endpoint: watcher?.addressState.endpoint ?? null,
       groups: harmony.ownGroups(),

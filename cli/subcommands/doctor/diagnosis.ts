@@ -63,8 +63,12 @@ const YEAR_MIN = 2_024
 
 /** All findings, the worst first. */
 export function examine(examined: Examined): Diagnosis[] {
+  const { platform } = examined.facts
   const isPortless = examined.failures.some(({ what }) => what === 'beacon-port')
-  const all = examined.node === undefined ? [] : findingsOf(withoutProbes(examined.node, examined))
+  const all =
+    examined.node === undefined
+      ? []
+      : findingsOf({ ...withoutProbes(examined.node, examined), platform })
   // If the port was not available, `doctor` itself turned the beacons off.
   const found = all.filter(({ code }) => code !== 'beacons-off' || !isPortless)
   const diagnoses: Diagnosis[] = [
@@ -78,10 +82,9 @@ export function examine(examined: Examined): Diagnosis[] {
     ...ofLimits(examined),
     ...ofClocks(examined),
   ]
-  const { platform } = examined.facts
   return worstFirst(diagnoses).map((one) => ({
     ...one,
-    remedy: remedyOn(platform, one, portsOf(examined)),
+    remedy: remedyOn(platform, one),
   }))
 }
 

@@ -54,7 +54,6 @@ const OF_LINUX = /\b(ufw|iptables|ss|ip (-6 )?(address|route|link)|systemd|timed
 export function remedyOn(
   platform: NodeJS.Platform,
   { code, remedy }: { readonly code: string; readonly remedy: string },
-  ports: Ports,
 ): string {
   if (platform === 'linux' || platform === 'android' || !OF_LINUX.test(remedy)) return remedy
   const tools = toolsOf(platform)
@@ -71,9 +70,7 @@ export function remedyOn(
     case 'gossip-port-taken':
       return `find the program that has the port: ${tools.showPortOwner('TCP')}. Mostly it is another hub on this machine`
     case 'own-beacons-missing':
-      return remedy.includes('127.0.0.1') ? 'use 127.0.0.1 too' : tools.allow(ports)
-    case 'inbound-blocked':
-      return `start nodes with --mailbox-port ${ports.tcp} (mailboxPort), and let them in: ${tools.allow(ports)}`
+      return 'use 127.0.0.1 too'
     case 'send-failed': {
       const permission =
         'System Settings, Privacy & Security, Local Network: allow the terminal or editor; '

@@ -15,6 +15,7 @@ import { systemStreams } from './tcp-streams.ts'
 
 /** The machine on which this process runs. */
 export const systemHost: CompleteHost = {
+  platform: process.platform,
   clock: systemClock,
   datagrams: systemDatagrams,
   streams: systemStreams,

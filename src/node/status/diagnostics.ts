@@ -16,6 +16,8 @@ import type { SecurityDiagnostics } from '../security/membership.ts'
 export interface Diagnostics {
   readonly uuid: Uuid
   readonly name: string
+  /** The operating system, as in `process.platform`. Missing in a simulation. */
+  readonly platform?: string
   readonly state: 'stopped' | 'starting' | 'started' | 'stopping'
   /** Null unless started. */
   readonly endpoint: string | null

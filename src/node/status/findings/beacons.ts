@@ -10,6 +10,7 @@ import { networkOf } from '../../discovery/interfaces.ts'
 import type { ChosenInterface } from '../../lifecycle/node-addresses.ts'
 import type { Finding, Severity } from '../../reporting/finding.ts'
 import type { Evidence } from './evidence.ts'
+import { firewallRemedy } from './firewall.ts'
 import { hasNoNeighbours } from './interfaces.ts'
 import { ofOutsider } from './key-mismatches.ts'
 import { isCutOff, isOnLoopback, reachOf } from './peer-locality.ts'
@@ -56,7 +57,11 @@ export function ofBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Findin
   const elsewhere = ofElsewhere(evidence, beacon)
   const strangeCount = secure + open + foreign + otherVersion + impostor
   const isHeardElsewhere = elsewhere.length > 0 && relevant.last.elsewhere !== undefined
-  const found = [...failing, ...deaf.map((each) => ofOwnBeaconsMissing(beacon, each)), ...elsewhere]
+  const found = [
+    ...failing,
+    ...deaf.map((each) => ofOwnBeaconsMissing(evidence, beacon, each)),
+    ...elsewhere,
+  ]
   if (alive > 0) found.push(ofNeighbours(relevant, isCutOff(evidence)))
   // Any received beacon shows that the network carries broadcasts.
   else if (isOpen && strangeCount === 0 && !isHeardElsewhere) {
@@ -135,7 +140,11 @@ function isOver({ intervalMs }: BeaconDiagnostics, msAgo: number): boolean {
   return msAgo > Math.max(MISSED_MIN_MS, MISSED_COUNT * intervalMs)
 }
 
-function ofOwnBeaconsMissing(beacon: BeaconDiagnostics, chosen: ChosenInterface): Finding {
+function ofOwnBeaconsMissing(
+  evidence: Evidence,
+  beacon: BeaconDiagnostics,
+  chosen: ChosenInterface,
+): Finding {
   const { port, networks } = beacon
   const others = networks[networkOf(chosen)]?.alive ?? 0
   const code = 'own-beacons-missing'
@@ -157,7 +166,7 @@ function ofOwnBeaconsMissing(beacon: BeaconDiagnostics, chosen: ChosenInterface)
       others > 0
         ? 'it receives beacons of other nodes there, but they may not receive its own'
         : 'a machine normally receives its own broadcasts, so probably its firewall blocks UDP',
-    remedy: `sudo ufw allow ${port}/udp, or sudo firewall-cmd --add-port=${port}/udp`,
+    remedy: firewallRemedy(evidence, 'udp', port),
   }
 }
 
@@ -179,10 +188,10 @@ function ofOnlyOwnBeacons(
     seen: `this node receives only ${whose} on ${listOf(hearing.map(nameOf))}, port ${port}`,
     why: isLocal
       ? 'no other node on this machine uses this beacon port'
-      : `no other machine runs a node, or the others have another subnet or port, ${other}or the network blocks broadcasts, as many guest networks, VPNs and clouds do`,
+      : `no other machine runs a node, or the others have another subnet or port, ${other}or a firewall or the network blocks broadcasts, as many guest networks, VPNs and clouds do`,
     remedy: isLocal
       ? `start another node on this machine with beaconPort ${port} (--port ${port})`
-      : `check that all nodes have the same subnet and port; if the network blocks broadcasts, ${scan}start one node with --gossip-bind tcp://${all}:5671 and the others with --gossip-connect tcp://${one}:5671`,
+      : `check that all nodes have the same subnet and port; if the network blocks broadcasts, ${scan}start one node with --gossip-bind tcp://${all}:5671 and the others with --gossip-connect tcp://${one}:5671; if the firewall of this machine blocks them: ${firewallRemedy(evidence, 'udp', port)}`,
   }
 }
 

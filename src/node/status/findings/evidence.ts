@@ -9,6 +9,8 @@ import type { ScanDiagnostics } from '../../discovery/scan.ts'
 
 /** The diagnostics that findingsOf() needs. `lyre.diagnostics()` has all of them. */
 export interface Evidence {
+  /** The operating system whose firewall the remedies name. Default: `linux`. */
+  readonly platform?: string
   readonly endpoint: string | null
   readonly interface: InterfaceChoice | null
   readonly beacon: BeaconDiagnostics | null

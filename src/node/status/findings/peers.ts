@@ -4,6 +4,7 @@ import type { PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
 import type { Finding } from '../../reporting/finding.ts'
 import { isRefusalOfList } from '../../security/gate.ts'
 import { type CodedEvidence, type CodedPeer, isMalformed } from './derived-codes.ts'
+import { firewallRemedy } from './firewall.ts'
 import { reachOf } from './peer-locality.ts'
 import { countOf, fine, isThere, listOf, peerName } from './text-helpers.ts'
 
@@ -43,7 +44,7 @@ export function ofPeers(evidence: CodedEvidence): Finding[] {
       severity: 'problem',
       seen: `this node reaches ${listOf(oneWay.map(peerName))}, but they do not connect back over TCP`,
       why: 'unless both nodes are Lyre, they have to connect to each other; probably the firewall of this machine blocks them, or they refuse this node',
-      remedy: `choose fixed ports with mailboxPort (--mailbox-port 49152-49160) instead of ${port}, and let them in: sudo ufw allow 49152:49160/tcp, or sudo firewall-cmd --add-port=49152-49160/tcp`,
+      remedy: `choose fixed ports with mailboxPort (--mailbox-port 49152-49160) instead of ${port}, and let them in: ${firewallRemedy(evidence, 'tcp', '49152-49160')}`,
     })
   }
   const shared = there.filter(({ connections }) => connections.inbound === connections.outbound)

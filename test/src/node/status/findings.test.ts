@@ -603,3 +603,19 @@ t.test('a node that has crashed is not taken for one behind a firewall', async (
   const replaced = peer({ state: 'discovered', unreachable: 'another peer is at its endpoint' })
   t.notOk(isBlamed(replaced, peer({ state: 'entered' })))
 })
+
+t.test('advice names the firewall of the operating system', async (t) => {
+  const blocked = [
+    node(),
+    node({ beacon: beacons({ own: 0 }) }),
+    node({ peers: [peer({ state: 'greeted', unreachable: 'no HELLO from it' })] }),
+  ]
+  const firewalls = { linux: 'ufw', win32: 'Windows Firewall', darwin: 'macOS', freebsd: 'filter' }
+  for (const [platform, firewall] of Object.entries(firewalls)) {
+    for (const evidence of blocked) {
+      const [{ remedy }] = causesOf({ ...evidence, platform })
+      const named = Object.values(firewalls).filter((name) => remedy.includes(name))
+      t.same(named, [firewall])
+    }
+  }
+})
