@@ -222,6 +222,17 @@ export class Harmony {
     return isAway ? addressBook.reportedBy : endpoint
   }
 
+  /**
+   * `connected`: there is a connection in either direction. `unreached`: there is none,
+   * although it was dialled (beacon.md 3). `untried`: it is unknown, or waits for its dial.
+   */
+  reachability(uuid: Uuid): 'connected' | 'unreached' | 'untried' {
+    const peer = this.#core.peers.get(uuid)
+    if (peer === undefined) return 'untried'
+    if (peer.isUp || peer.inbound !== undefined) return 'connected'
+    return peer.link.state === 'dialling' || peer.backoff.failureCount > 0 ? 'unreached' : 'untried'
+  }
+
   /** A beacon says that a node stops. Anybody can send one, so it is only a hint (harmony.md 5.3). */
   handleGoodbyeHint(uuid: Uuid, now: number): void {
     const core = this.#begin(now)

@@ -1,5 +1,6 @@
 // Creates the discovery methods that the settings ask for (beacons, scan, mDNS, gossip, seeds), and connects them to Harmony.
 
+import type { Uuid } from '../../protocol/base/bytes.ts'
 import { parseEndpoint } from '../../protocol/base/endpoints.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import type { Seed, SeedDiagnostics } from '../../protocol/discovery/seeds.ts'
@@ -189,11 +190,18 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
   }
 
   #createBeacon(): BeaconDiscovery {
-    const { host, settings, uuid, membership } = this.#node
+    const { host, settings, uuid, harmony, membership } = this.#node
     const { beaconPort: port, beaconIntervalMs: intervalMs } = settings
     const { heardElsewhere, outsider } = this.#handlers
     const scanned = (address: string) => this.#scan?.handleOtherScan(address)
-    const handlers = { ...this.#handlersOf('beacon'), heardElsewhere, outsider, scanned }
+    const reachability = (other: Uuid) => harmony.reachability(other)
+    const handlers = {
+      ...this.#handlersOf('beacon'),
+      heardElsewhere,
+      outsider,
+      scanned,
+      reachability,
+    }
     return new BeaconDiscovery(host, { uuid, port, intervalMs, membership }, handlers)
   }
 

@@ -48,6 +48,17 @@ for (const { how, what } of [
   })
 }
 
+t.test('a machine that admits only replies finds the others', { buffered: true }, async (t) => {
+  const { a, b } = createMachines(t)
+  a.refuseConnections('DROP')
+  a.refuseBroadcasts()
+  const alice = await a.node({ name: 'alice' })
+  const bob = await b.node({ name: 'bob' })
+  await meet(alice, bob)
+  await talk(alice, bob)
+  await nothingIsLost(t, alice, bob)
+})
+
 t.test('a machine can change its address under load', { buffered: true }, async (t) => {
   const { a, b, link } = createMachines(t)
   const alice = await a.node({ name: 'alice' })

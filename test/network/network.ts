@@ -114,6 +114,12 @@ export class Machine {
     enter(this.#namespace, 'iptables', '-A', 'INPUT', ...what, '-j', how, ...reset)
   }
 
+  /** A firewall drops all inbound broadcasts. */
+  refuseBroadcasts(): void {
+    const what = ['-m', 'addrtype', '--dst-type', 'BROADCAST']
+    enter(this.#namespace, 'iptables', '-A', 'INPUT', ...what, '-j', 'DROP')
+  }
+
   /** Resets all connections of its programs. */
   breakConnections(): void {
     enter(this.#namespace, 'ss', '--kill', '--tcp', 'state', 'established')

@@ -12,8 +12,10 @@ import {
   encodeBeacon,
   isBeaconOf,
 } from '../../../protocol/discovery/beacon.ts'
+import { BeaconReplies, type BeaconSource } from '../../../protocol/discovery/beacon-replies.ts'
 import { isScanPort } from '../../../protocol/discovery/scan-ranges.ts'
 import { PortSharers } from '../../../protocol/discovery/shared-beacon-port.ts'
+import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import { NetworkError } from '../../errors.ts'
 import type {
   Address,
@@ -56,6 +58,10 @@ export interface BeaconHandlers {
   outsider?(kind: OutsiderKind, address: string): void
   /** A beacon from this address is part of a scan. */
   scanned?(address: string): void
+  /** Decides which beacons get a reply. */
+  readonly reachability?: Harmony['reachability']
+  /** Asks the node to reset its timer, because pollTimeout() may have moved earlier. */
+  sooner?(): void
 }
 
 /** The result of decoding and classifying a datagram. */
@@ -136,6 +142,7 @@ export class BeaconDiscovery implements Discovery {
   readonly #verdicts = new Map<number, Verdict>()
   readonly #networks = new Map<string, BeaconCounter[]>()
   readonly #sharers = new PortSharers()
+  readonly #replies = new BeaconReplies()
   #listener: { readonly socket: DatagramSocket; readonly multicast: string | null } | undefined
   #places: readonly Place[] = []
   #unused: readonly NetworkInterface[] = []
@@ -316,7 +323,10 @@ export class BeaconDiscovery implements Discovery {
       // The listener is bound to all addresses, so sending from this one needs a socket of its own.
       const socket = await datagrams.open(
         { address, port: 0, shared: false, broadcast, multicast },
-        { receive: () => {}, fail: (error) => this.#fail(error, chosen) },
+        {
+          receive: (bytes, from) => this.#receiveReply(bytes, from, chosen),
+          fail: (error) => this.#fail(error, chosen),
+        },
       )
       const beacon = this.encode(inboxPort)
       return { socket, listener, chosen, inboxPort, beacon }
@@ -332,10 +342,15 @@ export class BeaconDiscovery implements Discovery {
 
   handleTimeout(now: number): void {
     if (now >= this.#beaconAt) this.#send()
+    for (const source of this.#replies.takeDue(now)) this.#reply(source, now)
   }
 
   pollTimeout(): number {
-    return this.#beaconAt
+    return Math.min(this.#beaconAt, this.#replies.pollTimeout())
+  }
+
+  handleEnter(uuid: Uuid): void {
+    this.#replies.handleEnter(uuid)
   }
 
   diagnostics(): BeaconDiagnostics {
@@ -415,6 +430,9 @@ export class BeaconDiscovery implements Discovery {
     if (kind === 'alive') {
       this.#estimateLoss(verdict, counts.at)
       this.#handlers.alive(uuid, verdict.endpoint)
+      if (!counts.isLocal && this.#handlers.reachability?.(uuid) !== 'connected') {
+        this.#scheduleReply({ uuid, address, port }, counts.at)
+      }
     } else if (kind === 'own') this.#echoCredits.set(address, ECHOES_MISSED_MAX + 1)
     else if (kind === 'goodbye') this.#handlers.goodbye(uuid)
     else if (kind === 'open') this.#handlers.outsider?.('open', address)
@@ -422,6 +440,36 @@ export class BeaconDiscovery implements Discovery {
       const { isSealed } = this.#options.membership
       this.#handlers.outsider?.(isSealed ? 'other-key' : 'sealed', address)
     }
+  }
+
+  /** Schedules a reply to a beacon, if beacon.md 3.1 allows one. */
+  #scheduleReply(source: BeaconSource, now: number): void {
+    const chosen = this.#senderFor(source.address)?.chosen
+    if (chosen === undefined || source.address === chosen.beaconsTo) return
+    if (source.port === 0 || source.port === this.#options.port) return
+    this.#replies.handleBeacon(source, now)
+    this.#handlers.sooner?.()
+  }
+
+  #reply({ uuid, address, port }: BeaconSource, now: number): void {
+    const sender = this.#senderFor(address)
+    if (sender === undefined || this.#handlers.reachability?.(uuid) !== 'unreached') return
+
+    // A strict firewall expects the port to which the beacon went. But the system chooses the
+    // source address for the listener, and might choose one at which this node has no inbox.
+    const canUseListener = isIpv4(sender) && this.#unusedFor(address) === undefined
+    const { socket } = canUseListener ? (this.#listener ?? sender) : sender
+    socket.send(sender.beacon, { address, port })
+    this.#replies.handleSent(uuid, now)
+  }
+
+  /** Reads a datagram at the socket of a sender. Unlike a broadcast, it may come from anywhere. */
+  #receiveReply(bytes: Uint8Array, { address, port }: Address, at: ChosenInterface): void {
+    if (!onNetwork(address, at)) return
+    const verdict = this.#findCached(bytes, address) ?? this.#classify(bytes, address, at)
+    if (verdict.kind !== 'alive' || verdict.uuid === null) return
+    this.#count(verdict, port)
+    this.#handlers.alive(verdict.uuid, verdict.endpoint)
   }
 
   /** Answers a scan on behalf of the other nodes on this machine, which have not received its datagram (scan.md 3.2). */

@@ -639,3 +639,23 @@ t.test('a peer is not forgotten soon after our HELLO (harmony.md 6.3)', async (t
   t.match(machine.up(outbound, uuidOf(1), { contact }), [/hello/])
   t.notMatch(machine.at(31_000).join(), /close/, 'it may have entered')
 })
+
+t.test(
+  'a node is unreached from its dial until either side connects (beacon.md 3.1)',
+  async (t) => {
+    const machine = new Machine()
+    const { harmony } = machine
+    const uuid = uuidOf(1)
+    t.equal(harmony.reachability(uuid), 'untried', 'unknown')
+
+    harmony.handleDiscovered({ uuid, endpoint: 'tcp://10.0.0.1:49152', source: 'beacon' }, 0)
+    machine.at(0)
+    t.equal(harmony.reachability(uuid), 'unreached', 'the dial gets no answer')
+    machine.link(1, REFUSED)
+    t.equal(harmony.reachability(uuid), 'unreached', 'the dial is refused')
+
+    machine.up(-1, uuid, { address: '10.0.0.1' })
+    machine.say(-1, helloOf(1))
+    t.equal(harmony.reachability(uuid), 'connected')
+  },
+)
