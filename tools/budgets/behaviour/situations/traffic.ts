@@ -1,8 +1,10 @@
 // What arrives of messages and log records, and how much air a network needs.
 
 import type { Lyre } from 'lyre'
+import type * as Services from 'lyre/services'
 import type { Situations } from '../field.ts'
 import { keepBusy, runCron, savePower } from '../neighbours.ts'
+import { pollEachSecond } from '../polling.ts'
 import { Logbook, talk } from '../talk.ts'
 
 const LOGGING = { log: { level: 'info' } } as const
@@ -55,6 +57,38 @@ export const TRAFFIC: Situations = {
       await field.settle()
       await logbook.write([pi], { count: 15_000, intervalMs: 2 })
       return { lostRecords: await logbook.countLost() }
+    },
+  },
+
+  /** A panel calls a Pi each second. For 5 s a minute, the Pi logs more than its WiFi carries. */
+  'panel-calls-in-log-flood': {
+    seedCount: 1,
+    world: { wifi: 'n' },
+    async play(field) {
+      const { defineService, serve, use } = field.load<typeof Services>('lyre/services')
+      const door = defineService<{ lock(): boolean }>('door')
+      const pi = await field.start(LOGGING)
+      const panel = await field.start()
+      const collector = await new Logbook(field).startCollector()
+      serve(pi, door, { lock: () => true })
+      field.simulation.setMachine(pi, { wifiRateMbps: 6.5 })
+      await field.settle()
+
+      // Large records keep the run short. The losses grow if the logs leave the link idle.
+      const text = 'x'.repeat(3_800)
+      let lostRecords = 0
+      collector.on('record', ({ record }) => {
+        if (record.text === text) lostRecords--
+      })
+      pi.every(100, () => {
+        if (field.simulation.now % 60_000 < 55_000) return
+        lostRecords += 25
+        for (let count = 0; count < 25; count++) pi.log('info', text)
+      })
+
+      const remote = use(panel, door)
+      const figures = await pollEachSecond(field, panel, () => remote.lock().catch(() => false))
+      return { ...figures, lostRecords }
     },
   },
 
