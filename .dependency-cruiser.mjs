@@ -7,7 +7,7 @@
 const ORDER = {
   '': 'protocol < src < json, sim < web < cli < test < tools',
   'protocol/':
-    'base < zre < zmtp, channels, feeds, files, leaders, log, services, status < devices < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
+    'base < zre < zmtp, channels, feeds, files, leaders, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
   'src/': 'errors.ts + base + host < node < libraries < create.ts < index.ts',
   'src/host/': 'host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
@@ -22,6 +22,9 @@ const LIBRARY_ENTRIES = 'src/libraries/*/index.ts'
 /** The API of the package `zeromq`, above the sockets. */
 const ZEROMQ = 'src/libraries/zeromq/*.ts src/libraries/zeromq/v5-compat/'
 const SOCKETS = 'src/libraries/zeromq/sockets/'
+/** Updates build on the inner parts of `files/`, whose entry exports both. */
+const UPDATES = 'src/libraries/updates/'
+const FILES_ENTRY = 'src/libraries/files/index.ts'
 /** All libraries except `devices`, which needs more of a node than the kit has, and `zeromq`, which needs no node. */
 const WITH_KIT = 'src/libraries/(?!devices/|zeromq/)'
 /** These give a node the real machine, or need Node.js. */
@@ -39,6 +42,8 @@ const IMPORTS_ONLY = {
   // A program that imports only sockets loads no node.
   [SOCKETS]: 'protocol/ src/host/host.ts src/host/socket-host.ts src/base/socket-node.ts',
   [ZEROMQ]: `protocol/ src/host/socket-host.ts src/base/socket-node.ts ${SOCKETS} src/host/system/`,
+  [UPDATES]: 'protocol/ src/libraries/kit.ts src/libraries/files/',
+  [FILES_ENTRY]: `protocol/ src/host/system/ src/libraries/kit.ts src/libraries/files/ ${UPDATES}`,
   'json/': `protocol/base/ src/index.ts ${LIBRARY_ENTRIES}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
@@ -157,7 +162,7 @@ export default {
     ),
     forbid(
       'a library imports only the entry of another one',
-      { path: '^src/libraries/([^/]+)/' },
+      { path: '^src/libraries/([^/]+)/', pathNot: paths(`${UPDATES} ${FILES_ENTRY}`) },
       {
         path: paths('src/libraries/*/'),
         pathNot: ['^src/libraries/$1/', ...paths(LIBRARY_ENTRIES)],

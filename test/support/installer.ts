@@ -6,10 +6,10 @@ import { createStore } from '../../src/libraries/files/file-store.ts'
 import { filesOf } from '../../src/libraries/files/hub.ts'
 import { offers, publish } from '../../src/libraries/files/index.ts'
 import { internalsOf, Offer } from '../../src/libraries/files/offer.ts'
-import { Installer } from '../../src/libraries/files/updates/installer.ts'
-import { versionSourceOf } from '../../src/libraries/files/updates/version-source.ts'
-import { VersionStore } from '../../src/libraries/files/updates/version-store.ts'
 import { pause, Scope } from '../../src/libraries/kit.ts'
+import { Installer } from '../../src/libraries/updates/machine/installer.ts'
+import { versionSourceOf } from '../../src/libraries/updates/machine/version-source.ts'
+import { VersionStore } from '../../src/libraries/updates/machine/version-store.ts'
 
 export const hash = (bytes) => new Uint8Array(createHash('sha256').update(bytes).digest())
 

@@ -24,29 +24,33 @@ import {
   UsageError,
   warnOfUnknownOptions,
 } from '../kit.ts'
-import { runDeploy } from './deploy/deploy.ts'
+import { runDeploy } from '../updates/deploy/deploy.ts'
 import {
   DEPLOY_OPTIONS,
   type DeployOptions,
   ROLLOUT_OPTIONS,
   type Rollout,
   type RolloutOptions,
-} from './deploy/options.ts'
-import { listContents, type VersionEntry } from './deploy/version-listing.ts'
-import { SIGN_OPTIONS, type SignVersionOptions, signFolder } from './deploy/version-signing.ts'
-import { createStore, type FileStore } from './file-store.ts'
-import { filesOf } from './hub.ts'
-import type { Offer } from './offer.ts'
-import { knownOffers, PRIVATE, watchOffers } from './offer-watcher.ts'
-import { PUBLISH_OPTIONS, type PublishOptions, Share } from './share.ts'
+} from '../updates/deploy/options.ts'
+import { listContents, type VersionEntry } from '../updates/deploy/version-listing.ts'
+import {
+  SIGN_OPTIONS,
+  type SignVersionOptions,
+  signFolder,
+} from '../updates/deploy/version-signing.ts'
 import {
   INSTALL_OPTIONS,
   type InstalledVersion,
   type InstallVersionOptions,
   installFolder,
-} from './updates/local-version.ts'
-import type { UpdateOptions } from './updates/options.ts'
-import { Updates } from './updates/updates.ts'
+} from '../updates/machine/local-version.ts'
+import type { UpdateOptions } from '../updates/machine/options.ts'
+import { Updates } from '../updates/machine/updates.ts'
+import { createStore, type FileStore } from './file-store.ts'
+import { filesOf } from './hub.ts'
+import type { Offer } from './offer.ts'
+import { knownOffers, PRIVATE, watchOffers } from './offer-watcher.ts'
+import { PUBLISH_OPTIONS, type PublishOptions, Share } from './share.ts'
 
 export type { Attributes, FileEntry, LeftOutEntry } from '../../../protocol/files/files.ts'
 export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'
@@ -59,9 +63,12 @@ export {
   RolloutError,
   type RolloutMachine,
   type RolloutOptions,
-} from './deploy/options.ts'
-export type { VersionEntry } from './deploy/version-listing.ts'
-export type { SignVersionOptions } from './deploy/version-signing.ts'
+} from '../updates/deploy/options.ts'
+export type { VersionEntry } from '../updates/deploy/version-listing.ts'
+export type { SignVersionOptions } from '../updates/deploy/version-signing.ts'
+export type { InstalledVersion, InstallVersionOptions } from '../updates/machine/local-version.ts'
+export type { PutAside, Trial, Update, UpdateOptions } from '../updates/machine/options.ts'
+export type { Updates } from '../updates/machine/updates.ts'
 export { IncompleteFetchError, OfferEndedError } from './errors.ts'
 export type { FetchProgress } from './fetch.ts'
 export type { FleetFailure, FleetMember } from './fleet-view.ts'
@@ -69,9 +76,6 @@ export type { FetchedFile, FetchOptions, Offer, ReadFileOptions } from './offer.
 export type { Holder } from './served-version.ts'
 export type { PublishOptions, Share } from './share.ts'
 export type { ReadProgress } from './source-reader.ts'
-export type { InstalledVersion, InstallVersionOptions } from './updates/local-version.ts'
-export type { PutAside, Trial, Update, UpdateOptions } from './updates/options.ts'
-export type { Updates } from './updates/updates.ts'
 
 /**
  * Offers files and folders to a group, also to peers that join it later. This node joins the group.

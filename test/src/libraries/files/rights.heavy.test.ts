@@ -6,7 +6,7 @@ import { machineKey } from '../../../../protocol/files/machine-status.ts'
 import { sha256 } from '../../../../src/host/system/hash.ts'
 import { createStore } from '../../../../src/libraries/files/file-store.ts'
 import { listOffers, offers, publish, signVersion } from '../../../../src/libraries/files/index.ts'
-import { installFolder } from '../../../../src/libraries/files/updates/local-version.ts'
+import { installFolder } from '../../../../src/libraries/updates/machine/local-version.ts'
 import { APP, createSignedFleet } from '../../../support/signed-updates.ts'
 
 async function setUp(t, options = {}) {

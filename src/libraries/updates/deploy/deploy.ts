@@ -1,0 +1,129 @@
+// Prepares a release: from a folder, or from the version that the machines had before.
+// Spec: releases.md.
+
+import { bytesToUuid } from '../../../../protocol/base/bytes.ts'
+import { supersede } from '../../../../protocol/files/ancestry.ts'
+import { offerKey, TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
+import { FLEET_SUBSCRIPTION } from '../../../../protocol/files/fleet.ts'
+import { asksForPackages } from '../../../../protocol/files/machine-status.ts'
+import { PROBATION_MS } from '../../../../protocol/files/releases.ts'
+import type { FileStore } from '../../files/file-store.ts'
+import { filesOf } from '../../files/hub.ts'
+import { usualSeries } from '../../files/series-id.ts'
+import { Sources } from '../../files/source-reader.ts'
+import { emitOfferWarning } from '../../files/warnings.ts'
+import {
+  awaitAnswers,
+  knownValues,
+  type Lyre,
+  pause,
+  Scope,
+  TimeoutError,
+  UsageError,
+} from '../../kit.ts'
+import { dataOf } from './data-paths.ts'
+import { DeployHistory } from './deploy-history.ts'
+import { Deployment, WAIT_MS } from './deployment.ts'
+import { checkOptions, type DeployOptions, type Rollout } from './options.ts'
+import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
+
+const POLL_MS = 100
+
+/** What to deploy. */
+export interface DeployOrder extends DeployOptions {
+  readonly group: string
+  /** The folder to deploy. Undefined for a rollback to the previous version. */
+  readonly folder: string | undefined
+}
+
+/** Implements deploy() and deployBack() on the given `store`. */
+export async function runDeploy(
+  store: FileStore,
+  lyre: Lyre,
+  order: DeployOrder,
+): Promise<Rollout> {
+  checkOptions(order)
+  const { group, folder, probationMs = PROBATION_MS } = order
+  const hub = filesOf(lyre)
+  hub.join(group)
+  const scope = Scope.overRestarts(lyre, order.signal)
+  scope.on(lyre, 'stop', () => scope.end(new TimeoutError('this node stopped during the deploy')))
+  scope.own(lyre.want(FLEET_SUBSCRIPTION))
+  return await scope.run(async () => {
+    const { signal } = scope
+    const sources = new Sources(store)
+    const take = async (packages: boolean | undefined): Promise<FolderSnapshot | undefined> =>
+      folder === undefined
+        ? undefined
+        : await takeSnapshot(store, sources, { ...order, folder, packages, signal })
+    let snapshot = await take(order.packages)
+    for (const warning of snapshot?.patternWarnings ?? []) emitOfferWarning(scope, warning)
+    await scope.started('deploy() needs a node that runs')
+    await awaitMembers(scope, order)
+    const name =
+      order.name ??
+      snapshot?.name.slice(0, TITLE_LENGTH_MAX) ??
+      DeployHistory.onlyNameIn(hub, group)
+    const refusal = hub.signatures.ownRefusal('update', name)
+    if (refusal !== undefined) throw new UsageError(`${name} cannot be deployed: ${refusal}`)
+    if (order.packages === undefined && arePackagesWanted(lyre, group, name)) {
+      snapshot = await take(true)
+    }
+    const history = new DeployHistory(hub, group, name, order.expect)
+    history.refuseRival()
+    const paths = dataOf(history, snapshot, (text) => emitOfferWarning(scope, text))
+    const version = snapshot?.version ?? history.previous()
+    const release = {
+      mark: bytesToUuid(lyre.randomBytes(16)).slice(0, 16),
+      ...paths,
+      probationMs,
+      stage: 'staged',
+    } as const
+    const value = {
+      ...version,
+      name,
+      from: lyre.name.slice(0, TITLE_LENGTH_MAX),
+      at: Math.max(0, lyre.clock.wall()),
+      source: true,
+      held: snapshot ? version.pieces : 0,
+      full: false,
+      release,
+      turn: [],
+    }
+    const content = {
+      key: history.keys[0] ?? offerKey(usualSeries(lyre, store.hash, name), group),
+      group,
+      value: supersede(value, history.knownVersions),
+      read: snapshot?.read,
+      manifest: snapshot?.manifest ?? new Uint8Array(),
+      release: store.release,
+    }
+    signal.throwIfAborted()
+    return await new Deployment(scope, hub, content, order).run()
+  })
+}
+
+function arePackagesWanted(lyre: Lyre, group: string, name: string): boolean {
+  return knownValues(lyre).some(({ key, value }) => asksForPackages(key, value, { group, name }))
+}
+
+/** Waits until the group has a member, and all members have reported their state. @throws TimeoutError; the signal's reason. */
+async function awaitMembers(
+  { lyre, signal }: Scope,
+  { group, waitMs = WAIT_MS }: DeployOrder,
+): Promise<void> {
+  const { clock } = lyre
+  const lateAt = clock.now() + waitMs
+  const hasMember = (): boolean => lyre.peersInGroup(group).length > 0
+  for (;;) {
+    if (hasMember()) await awaitAnswers(lyre, group, signal)
+    signal.throwIfAborted()
+    if (hasMember()) return
+    if (clock.now() >= lateAt) {
+      throw new TimeoutError(
+        `no machine is in the group ${group}: start lyre fetch there, or wait longer (--wait)`,
+      )
+    }
+    await pause(clock, POLL_MS, signal)
+  }
+}

@@ -1,0 +1,135 @@
+// Reads a folder once for a deploy, and refuses one that would arrive incomplete.
+
+import { decodeManifest, type Manifest, PIECE_BYTES } from '../../../../protocol/files/files.ts'
+import { isData } from '../../../../protocol/files/releases.ts'
+import { listOf } from '../../files/display-names.ts'
+import { relativeTo } from '../../files/exclude-patterns.ts'
+import type { FileStore } from '../../files/file-store.ts'
+import type { Snapshot, Sources } from '../../files/source-reader.ts'
+import { type Listing, SourceTree } from '../../files/source-tree.ts'
+import { UsageError } from '../../kit.ts'
+import type { DeployOptions } from './options.ts'
+import { isAboutPackages, withPackages } from './packages.ts'
+
+/** How much of the files is cached in memory, so that a rebuild during the rollout does no harm. The rest is reread and verified. */
+const KEPT_BYTES_MAX = 268_435_456
+const JOURNAL = /-(?:wal|shm|journal)$/
+
+/** A consistent snapshot of a folder. */
+export interface FolderSnapshot extends Pick<Snapshot, 'manifest' | 'version' | 'read'> {
+  readonly name: string
+  /** The data paths, in the form that a release uses. */
+  readonly data: readonly string[]
+  readonly notData: readonly string[]
+  /** Warnings about `exclude` patterns that may not match what the user meant. */
+  readonly patternWarnings: readonly string[]
+}
+
+/**
+ * Reads and hashes a folder.
+ * @param sources caches hashes, so that a file from an earlier snapshot is not hashed again.
+ * @throws UsageError if the folder changes meanwhile, or has entries that cannot be sent; the signal's reason.
+ */
+export async function takeSnapshot(
+  store: FileStore,
+  sources: Sources,
+  options: DeployOptions & { readonly folder: string },
+): Promise<FolderSnapshot> {
+  const { folder, signal, packages, exclude = [] } = options
+  const tree = new SourceTree(store, [folder], exclude)
+  const scan = async (): Promise<Listing> => {
+    const own = await tree.list(signal)
+    return packages ? await withPackages(store, own, options) : own
+  }
+  const [name, listing] = [store.nameOf(folder), await scan()]
+  if (listing.get(name)?.kind === 'file') {
+    throw new UsageError(`${folder} is a file: deploy the folder that it is in`)
+  }
+  const patternWarnings = tree.patternWarnings(
+    (pattern) => packages !== false && isAboutPackages(pattern),
+  )
+  const reading = await sources.read(listing, options)
+  const refuseChange = (changed: string | undefined): void => {
+    if (changed === undefined) return
+    throw new UsageError(
+      `${changed} has changed while ${folder} was read: wait until it is finished, or exclude it (--exclude)`,
+    )
+  }
+  refuseChange(reading.changed[0]?.name)
+  const snapshot = sources.describe(reading)
+  refuseIncomplete(folder, decodeManifest(snapshot.manifest))
+  const kept: (Uint8Array | undefined)[] = []
+  for (
+    let bytes = 0;
+    kept.length < snapshot.version.pieces && bytes + PIECE_BYTES <= KEPT_BYTES_MAX;
+  ) {
+    signal?.throwIfAborted()
+    const piece = await snapshot.read(kept.length)
+    bytes += piece?.length ?? 0
+    kept.push(piece)
+  }
+  refuseChange(firstDifference(listing, await scan()))
+  const pathsOf = (typed: readonly string[] = []): Promise<string[]> =>
+    Promise.all(typed.map((path) => dataPathOf(store, folder, path)))
+  const [data, notData] = [await pathsOf(options.data), await pathsOf(options.notData)]
+  // Returns a copy, because the caller releases the buffer.
+  const read = async (piece: number): Promise<Uint8Array | undefined> =>
+    kept[piece]?.slice() ?? (await snapshot.read(piece))
+  return {
+    name,
+    manifest: snapshot.manifest,
+    version: snapshot.version,
+    read,
+    data,
+    notData,
+    patternWarnings,
+  }
+}
+
+/** @throws UsageError if entries cannot be sent, or a SQLite database still has its journal files. */
+export function refuseIncomplete(
+  folder: string,
+  { files, leftOut }: Pick<Manifest, 'files' | 'leftOut'>,
+): void {
+  if (leftOut.length > 0) {
+    throw new UsageError(
+      `${folder} has entries that cannot be sent: ${listOf(leftOut)}. Replace them, or exclude them (--exclude)`,
+    )
+  }
+  const names = new Set(files.map(({ name }) => name))
+  const journal = files.find(
+    ({ name }) => JOURNAL.test(name) && names.has(name.replace(JOURNAL, '')),
+  )
+  if (journal === undefined) return
+  const database = journal.name.replace(JOURNAL, '')
+  throw new UsageError(
+    `the database ${database} is open, or was not closed: end its program, or exclude it with its journal (--exclude '${database}*')`,
+  )
+}
+
+function firstDifference(former: Listing, later: Listing): string | undefined {
+  const differs = (name: string): boolean => {
+    const [one, other] = [former.get(name), later.get(name)]
+    return one?.kind !== other?.kind || (one?.kind !== 'folder' && one?.version !== other?.version)
+  }
+  return [...former.keys(), ...later.keys()].find(differs)
+}
+
+/** Normalizes a data path: in `app`, `data`, `./data` and `app/data` become `app/data/`. A missing path with a dot counts as a file. */
+async function dataPathOf(store: FileStore, folder: string, typed: string): Promise<string> {
+  const top = { name: store.nameOf(folder), typed: folder, path: await store.resolve(folder) }
+  const portable = typed.replaceAll(store.disk.path.sep, '/')
+  const inner = await relativeTo(store, top, portable)
+  const steps = (inner ?? portable).split('/').filter((step) => step !== '' && step !== '.')
+  const name = [top.name, ...steps].join('/')
+  if (!isData([name]) || /[*?,]/.test(typed) || (inner === undefined && portable.startsWith('/'))) {
+    throw new UsageError(
+      `data (--data) has to be one path inside ${folder}, such as data/ or shop.db, and not ${JSON.stringify(typed)}`,
+    )
+  }
+  const found = await store.stat(store.join(top.path, steps.join('/'))).catch(() => undefined)
+  const isFolder = found
+    ? found.kind === 'folder'
+    : portable.endsWith('/') || !steps.at(-1)?.includes('.')
+  return isFolder ? `${name}/` : name
+}

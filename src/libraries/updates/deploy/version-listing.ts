@@ -1,0 +1,73 @@
+// Lists the entries of a version, for programs that copy it to a machine themselves, such as `lyre install`.
+
+import { leavingLinks } from '../../../../protocol/files/symlink-safety.ts'
+import type { FileStore } from '../../files/file-store.ts'
+import { type Listing, type SourceEntry, SourceTree } from '../../files/source-tree.ts'
+import { UsageError } from '../../kit.ts'
+import type { DeployOptions } from './options.ts'
+import { withPackages } from './packages.ts'
+import { refuseIncomplete } from './snapshot.ts'
+
+/** A file, folder or link of a version. */
+export type VersionEntry = {
+  /** The entry's path within the version, separated by `/`, without the name of the top folder. */
+  readonly name: string
+} & (
+  | {
+      readonly kind: 'file'
+      /** Where it is on this machine. */
+      readonly path: string
+      readonly bytes: number
+      readonly mode: number
+      /** In milliseconds since 1970. */
+      readonly modifiedAt: number
+    }
+  | { readonly kind: 'folder'; readonly mode: number; readonly modifiedAt: number }
+  | { readonly kind: 'link'; readonly target: string; readonly modifiedAt: number }
+)
+
+/** Implements listVersion() on the given `store`. */
+export async function listContents(
+  store: FileStore,
+  folder: string,
+  options: Pick<DeployOptions, 'exclude' | 'signal'>,
+): Promise<VersionEntry[]> {
+  const top = store.nameOf(folder)
+  const entries = [...(await listInstalled(store, folder, options)).values()]
+  return entries
+    .filter(({ name }) => name !== top)
+    .sort((one, other) => (one.name < other.name ? -1 : 1))
+    .map(({ kind, path, bytes, mode, modifiedAt, target = '', ...entry }) => {
+      const name = entry.name.slice(top.length + 1)
+      if (kind === 'file') return { name, kind, path, bytes, mode, modifiedAt }
+      return kind === 'link'
+        ? { name, kind, target, modifiedAt }
+        : { name, kind: 'folder', mode, modifiedAt }
+    })
+}
+
+/**
+ * Lists the entries as they will be on a machine after an installation. Dates are part of the version id, so only the dates that survive
+ * the transfer are kept: those of files, in whole seconds.
+ * @throws as listVersion()
+ */
+export async function listInstalled(
+  store: FileStore,
+  folder: string,
+  { exclude, signal }: Pick<DeployOptions, 'exclude' | 'signal'>,
+): Promise<Listing> {
+  const own = await new SourceTree(store, [folder], exclude).list(signal)
+  if (own.get(store.nameOf(folder))?.kind === 'file') {
+    throw new UsageError(`${folder} is a file: name the folder that it is in`)
+  }
+  const entries = [...(await withPackages(store, own, { folder, exclude, signal })).values()]
+  const all = (kind: SourceEntry['kind']): SourceEntry[] =>
+    entries.filter((entry) => entry.kind === kind)
+  const links = all('link').map((link) => ({ target: '', ...link }))
+  const unread = all('other').map((entry) => ({ reason: '', ...entry }))
+  const leftOut = [...unread, ...leavingLinks({ folders: all('folder'), links })]
+  refuseIncomplete(folder, { files: all('file'), leftOut })
+  const dateOf = ({ kind, modifiedAt }: SourceEntry): number =>
+    kind === 'file' ? Math.floor(modifiedAt / 1_000) * 1_000 : 0
+  return new Map(entries.map((entry) => [entry.name, { ...entry, modifiedAt: dateOf(entry) }]))
+}

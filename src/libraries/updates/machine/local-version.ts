@@ -1,0 +1,219 @@
+// Implements installVersion(): installs a local folder as the active version, without a node.
+
+import {
+  decodeManifest,
+  type Manifest,
+  offerKey,
+  seriesOf,
+  TITLE_LENGTH_MAX,
+} from '../../../../protocol/files/files.ts'
+import { type Proof, readProof } from '../../../../protocol/files/signatures.ts'
+import { localVersionOf, type UpdateState } from '../../../../protocol/updates/update-state.ts'
+import { listOf } from '../../files/display-names.ts'
+import { Destination } from '../../files/fetch-destination.ts'
+import { explain } from '../../files/fetch-error-messages.ts'
+import type { FileStore } from '../../files/file-store.ts'
+import { checkGroup } from '../../files/hub.ts'
+import type { Schedule } from '../../files/receiving/file-placer.ts'
+import { seriesFor } from '../../files/series-id.ts'
+import { type Snapshot, Sources } from '../../files/source-reader.ts'
+import { SourceTree } from '../../files/source-tree.ts'
+import { type Host, type OptionNames, UsageError } from '../../kit.ts'
+import { Installer } from './installer.ts'
+import type { PutAside, Update } from './options.ts'
+import type { Place } from './version-source.ts'
+import { rootNameOf, rootNamesIn, VersionStore, type VersionsDisk } from './version-store.ts'
+
+const OTHER_FILES =
+  'the signature is for other files, so a rollback cannot return to this version: deploy it once'
+
+/** The options of installVersion(). */
+export interface InstallVersionOptions {
+  /** The target folder of updates(). The version appears in it under the name of the source folder. */
+  readonly to: string
+  /** The group that is passed to updates() for this folder. */
+  readonly group: string
+  /** The name under which later versions are deployed. Default: that of the folder. */
+  readonly name?: string | undefined
+  /** A result of signVersion(). In a network with device keys, a rollback can return only to a signed version. */
+  readonly signature?: Proof | undefined
+}
+
+/** The names of all options. */
+export const INSTALL_OPTIONS: OptionNames<InstallVersionOptions> = {
+  to: true,
+  group: true,
+  name: true,
+  signature: true,
+}
+
+/** The active version after installVersion(). */
+export interface InstalledVersion {
+  readonly id: string
+  /** False if the machine had these files already. */
+  readonly isNew: boolean
+  /** The local entries that were in the way or left over, and were moved to a backup folder. */
+  readonly putAside: readonly PutAside[]
+  /** The steps that have failed without holding up the version, such as the removal of an old one. */
+  readonly warnings: readonly string[]
+}
+
+/** Implements installVersion() on the given disk. */
+export async function installFolder(
+  tools: VersionsDisk,
+  clock: Pick<Host['clock'], 'now' | 'timer'>,
+  folder: string,
+  options: InstallVersionOptions,
+): Promise<InstalledVersion> {
+  const { store } = tools
+  check(folder, options)
+  const proof = readProof(options.signature)
+  if (proof === undefined && options.signature !== undefined) {
+    throw new UsageError('signature has to be a result of signVersion()')
+  }
+  const { group, name = store.nameOf(folder).slice(0, TITLE_LENGTH_MAX) } = options
+  const to = store.disk.path.resolve(options.to)
+  const snapshot = await readFolder(store, folder)
+  const fresh = seriesFor(store.hash, `installed\0${name}`)
+  const versions =
+    (await findRoot(tools, to, name)) ?? new VersionStore(tools, to, rootNameOf(fresh))
+  const schedule: Schedule = (ms, callback) => {
+    const timer = clock.timer(callback)
+    timer.set(clock.now() + ms)
+    return () => timer.set(Number.POSITIVE_INFINITY)
+  }
+  const putAside: PutAside[] = []
+  const context = {
+    options: { to, overwrite: true },
+    signal: new AbortController().signal,
+    pause: (ms: number) => new Promise<void>((resolve) => schedule(ms, resolve)),
+    report(state: Update['state'], _?: Error, entries: readonly PutAside[] = []): void {
+      if (state === 'full') throw new UsageError(`the disk of ${to} is full: make room`)
+      putAside.push(...entries)
+    },
+  }
+  const installer = new Installer(context, versions, {
+    key: offerKey(fresh, group),
+    name,
+    from: '',
+    failed: [],
+  })
+  try {
+    await installer.open()
+    await installer.resumeWithoutTrial()
+    const { state } = installer
+    const same = await sameManifest(versions, state, decodeManifest(snapshot.manifest))
+    const encoded = same ?? snapshot.manifest
+    const manifest = decodeManifest(encoded)
+    const version = (same && state.current) ?? { ...localVersionOf(state, snapshot.version), proof }
+    const fill = async (place: Place): Promise<Uint8Array> => {
+      const destination = new Destination(store, {
+        ...place,
+        folder: place.to,
+        id: version.plainId ?? version.id,
+        at: version.at,
+        manifest,
+        overwrite: true,
+        delete: false,
+        signal: context.signal,
+        schedule,
+        retryWhileFull: async (act) => void (await act()),
+        checkOrder() {},
+        onCheck() {},
+      })
+      await copyPieces(snapshot, destination, folder)
+      return encoded
+    }
+    const key = offerKey(seriesOf(state.key), group)
+    const source = { key, name, from: state.from, version, isLocal: true, fill }
+    await installer.replace({ ...source, manifest: async () => manifest }, () => {})
+    if (installer.state.key !== key) await installer.amend({ key })
+    const warnings = [...versions.root.bestEffort.failures]
+    if (proof !== undefined && proof.id !== snapshot.version.id) warnings.push(OTHER_FILES)
+    return { id: version.id, isNew: !same, putAside, warnings }
+  } catch (error) {
+    throw explain(error, { name, to })
+  } finally {
+    versions.unlock()
+  }
+}
+
+function check(folder: string, { to, group, name = 'app' }: InstallVersionOptions): void {
+  const texts = { 'the path of a folder': folder, 'the option to': to, 'the option group': group }
+  for (const [what, text] of Object.entries(texts)) {
+    if (typeof text !== 'string' || text === '')
+      throw new UsageError(`installVersion() needs ${what}`)
+  }
+  checkGroup(group)
+  if (typeof name !== 'string' || name === '' || name.length > TITLE_LENGTH_MAX) {
+    throw new UsageError(`name has to be a string of 1 to ${TITLE_LENGTH_MAX} characters`)
+  }
+}
+
+/** Reads and hashes a folder. @throws UsageError if any entry cannot be read or installed. */
+async function readFolder(store: FileStore, folder: string): Promise<Snapshot> {
+  const hooks = { onFolder() {}, async onTop() {}, onExcluded() {} }
+  const listing = await new SourceTree(store, [folder]).scan(hooks)
+  if (listing.get(store.nameOf(folder))?.kind === 'file') {
+    throw new UsageError(`${folder} is a file: install the folder that it is in`)
+  }
+  const sources = new Sources(store)
+  const snapshot = sources.describe(await sources.read(listing))
+  if (snapshot.leftOut.length === 0) return snapshot
+  throw new UsageError(
+    `${folder} has entries that cannot be installed: ${listOf(snapshot.leftOut)}. Replace or remove them`,
+  )
+}
+
+/** Finds an application's install root. If there are several, because another series took over, it picks the visible one. */
+async function findRoot(
+  tools: VersionsDisk,
+  to: string,
+  name: string,
+): Promise<VersionStore | undefined> {
+  let found: VersionStore | undefined
+  for (const root of await rootNamesIn(tools.store.disk, to)) {
+    const versions = new VersionStore(tools, to, root)
+    const state = await versions.load()
+    if (state?.name !== name) continue
+    const conflicts = await versions.inTheWay(await versions.namesIn(state.current))
+    if (found === undefined || (state.current && conflicts.length === 0)) found = versions
+  }
+  return found
+}
+
+/** The current version's manifest if it equals `manifest`. Dates are ignored, because copying often changes them. */
+async function sameManifest(
+  versions: VersionStore,
+  { current }: UpdateState,
+  manifest: Manifest,
+): Promise<Uint8Array | undefined> {
+  const describe = ({ files, folders, links, hashes }: Manifest): string =>
+    JSON.stringify([files, folders, links, hashes.join()], (key, value) =>
+      key === 'modifiedAt' ? 0 : value,
+    )
+  const stored = current && (await versions.manifestOf(current))
+  return stored && describe(decodeManifest(stored)) === describe(manifest) ? stored : undefined
+}
+
+async function copyPieces(
+  snapshot: Snapshot,
+  destination: Destination,
+  folder: string,
+): Promise<void> {
+  try {
+    await destination.check()
+    const needless = await destination.begin()
+    for (let piece = 0; piece < destination.pieces.count; piece++) {
+      if (needless.has(piece)) continue
+      const content = await snapshot.read(piece)
+      if (content === undefined) {
+        throw new UsageError(`${folder} has changed while it was read: wait until it is finished`)
+      }
+      await destination.write(piece, content)
+    }
+    await destination.end()
+  } finally {
+    await destination.close()
+  }
+}

@@ -1,0 +1,154 @@
+// Plans what happens to the local entries of the visible release folder in an update. It changes nothing.
+
+import type { Manifest } from '../../../../protocol/files/files.ts'
+import { PieceTable } from '../../../../protocol/files/piece-table.ts'
+import type { FileStore } from '../../files/file-store.ts'
+import { isWithin } from '../../files/receiving/name-checks.ts'
+import { type EntryState, fileStateOf } from '../../files/receiving/write-record.ts'
+import { databaseOf, foldersAbove, orUnreachable } from './fs-helpers.ts'
+import { DATA } from './install-root.ts'
+import type { LocalEntry, Ownership, ReleaseFolder } from './release-folder.ts'
+import { bareName, DataPaths } from './shared-data.ts'
+
+const HASH_BYTES = 32
+const SQLITE_START = 'SQLite format 3\0'
+
+/** The incoming version, and the one that it replaces. */
+export interface PlanInput {
+  readonly manifest: Manifest
+  readonly outgoing: ReleaseFolder
+  /** The data paths in the stored state. */
+  readonly data: readonly string[]
+  /** The data paths that the incoming release declares. */
+  readonly named: readonly string[] | undefined
+  /** The paths that the release declares to be no longer data. */
+  readonly notData: readonly string[] | undefined
+  readonly carried: readonly string[]
+  /** Whether all present local entries become carried, which means that they move along to each later version. */
+  readonly inherits: boolean
+}
+
+/** How the release folder of a version differs from its originals. */
+export interface Plan {
+  /** All entries of the version. */
+  readonly shipped: readonly EntryState[]
+  /** The shipped entries that are written into the new release folder. */
+  readonly written: readonly EntryState[]
+  /** The entries of the outgoing release folder, with the owners and modes that the operator gave them. */
+  readonly former: ReadonlyMap<string, Ownership>
+  /** Locally changed files and links that the new version does not change. They are copied into the new release folder. */
+  readonly copied: readonly LocalEntry[]
+  /** Locally changed databases and folders that the new version does not change. They are moved, because a live copy could be corrupt. */
+  readonly moved: readonly string[]
+  /** Local entries whose content already equals that in the new version. */
+  readonly same: readonly string[]
+  /** Local entries that the version would replace. */
+  readonly inTheWay: readonly string[]
+  /** The data paths of the outgoing release folder. */
+  readonly before: DataPaths
+  /** The data paths of the new version. */
+  readonly data: DataPaths
+  /** The data paths of both versions, which apply until the new one has passed its trial. */
+  readonly shared: DataPaths
+  readonly carried: DataPaths
+}
+
+/** Compares the outgoing release folder with its write record, and with the incoming version. */
+export async function planReleaseFolder(store: FileStore, input: PlanInput): Promise<Plan> {
+  const { manifest, outgoing, inherits } = input
+  const shipped = statesOf(store, manifest, outgoing)
+  const wanted = new Map<string, EntryState>()
+  for (const state of shipped) wanted.set(state.name, state)
+  const leftOut = new Set(manifest.leftOut.map(({ name }) => name))
+  const named = new DataPaths(input.named)
+  const listed = new DataPaths([...input.data, ...named.paths])
+  const wasCarried = new DataPaths(input.carried)
+  const enters = (name: string): boolean =>
+    wanted.get(name)?.kind === 'folder' || listed.isAbove(name)
+  const { entries, locals, links } = await outgoing.scan({ enters })
+  // The entries that are new or changed in this version, and their parent folders.
+  const renewed = new Set<string>()
+  for (const { name, kind, content } of shipped) {
+    if (outgoing.record.statesOf(name, kind).some((state) => state.content === content)) continue
+    for (const one of [...foldersAbove(name), name]) renewed.add(one)
+  }
+  // Also derive the data paths from the release folder's symlinks, because a damaged state may have lost them.
+  const linked = [...links].flatMap(([name, place]) => (place === DATA ? [name] : [])).sort()
+  const before = new DataPaths([...linked, ...input.data])
+  const known = new DataPaths([...before.paths, ...named.paths])
+  const retired = new Set(input.notData?.map(bareName))
+  const paths = [...before.paths.filter((path) => !retired.has(bareName(path))), ...named.paths]
+  const carried = [...wasCarried.paths]
+  const copied: LocalEntry[] = []
+  const [moved, same, inTheWay]: [string[], string[], string[]] = [[], [], []]
+  for (const local of locals) {
+    const { name, isChanged } = local
+    const state = wanted.get(name)
+    if (known.has(name) || isWithin(name, leftOut)) continue
+    // A shipped entry wins over a carried one, which moves to `aside` when the outgoing release folder is cleaned.
+    const yields = wasCarried.has(name) && !outgoing.isShipped(name)
+    if (state === undefined) {
+      if ((await outgoing.isCache(name)) || wanted.has(databaseOf(name) ?? '')) continue
+      const above = foldersAbove(name)
+      if (above.some((one) => (wanted.get(one)?.kind ?? 'folder') !== 'folder')) {
+        if (!yields) inTheWay.push(name)
+      } else if (above.length > 0) {
+        // The data is behind a symlink in place of a parent folder, so the symlink becomes a data path.
+        if (listed.isAbove(name)) paths.push(name)
+        else if (inherits) carried.push(name)
+      }
+    } else if (!renewed.has(name)) {
+      if (await canCopy(store, outgoing, local)) copied.push(local)
+      else moved.push(name)
+    } else if ((await outgoing.inspector.compare(state, {})).verdict === 'blocked') {
+      if (!yields) inTheWay.push(name)
+    } else if (isChanged) same.push(name)
+  }
+  const data = new DataPaths(paths)
+  const taken = new Set([...copied.map(({ name }) => name), ...moved])
+  const written = shipped.filter(
+    ({ name }) =>
+      !data.has(name) && !isWithin(name, taken) && !moved.includes(databaseOf(name) ?? ''),
+  )
+  return {
+    shipped,
+    written,
+    former: entries,
+    copied,
+    moved,
+    same,
+    inTheWay,
+    before,
+    data,
+    shared: new DataPaths([...before.paths, ...paths]),
+    carried: new DataPaths(carried),
+  }
+}
+
+/** The entries of a manifest. Each comes after its folder. */
+function statesOf(store: FileStore, manifest: Manifest, { record }: ReleaseFolder): EntryState[] {
+  const pieces = new PieceTable(manifest)
+  const files = manifest.files.map((file, index): EntryState => {
+    const [first, end] = pieces.rangeOf(index)
+    const hashes = manifest.hashes.subarray(HASH_BYTES * first, HASH_BYTES * end)
+    return fileStateOf(store, file, hashes, record)
+  })
+  return [
+    ...manifest.folders.map((folder): EntryState => ({ ...folder, kind: 'folder' })),
+    ...files,
+    ...manifest.links.map(
+      ({ target, ...link }): EntryState => ({ ...link, kind: 'link', content: target }),
+    ),
+  ]
+}
+
+async function canCopy(
+  store: FileStore,
+  releaseFolder: ReleaseFolder,
+  local: LocalEntry,
+): Promise<boolean> {
+  const { name, stats, hasSidecars } = local
+  if (hasSidecars || !stats.isFile()) return stats.isSymbolicLink()
+  const start = await orUnreachable(store.read(releaseFolder.pathOf(name), 0, SQLITE_START.length))
+  return start !== undefined && String.fromCharCode(...start) !== SQLITE_START
+}

@@ -1,0 +1,138 @@
+/** Versions that are installed from a folder of the machine. */
+
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import { createStore } from '../../../../src/libraries/files/file-store.ts'
+import { deploy, installVersion } from '../../../../src/libraries/files/index.ts'
+import { installFolder } from '../../../../src/libraries/updates/machine/local-version.ts'
+import { createSite } from '../../../support/deploy.ts'
+import { hash } from '../../../support/installer.ts'
+import { NEEDS_LINKS } from '../../../support/platform.ts'
+
+/** Switches a machine off, and begins to install this text there. */
+function begin(site, name, text, isCut = true) {
+  const { simulation, nodes } = site
+  if (isCut) {
+    simulation.crash(nodes[name])
+    nodes[name] = simulation.restart(nodes[name])
+  }
+  const { disk, host } = nodes[name]
+  simulation.disk(nodes[name]).writeFile('/new/app/main', text)
+  const tools = { store: createStore(disk, hash), storage: host.storage }
+  return installFolder(tools, host.clock, '/new/app', { to: '/opt', group: 'G' })
+}
+
+async function install(site, name, text) {
+  const result = await site.simulation.runUntil(begin(site, name, text))
+  site.off(name)
+  await site.on(name)
+  await site.simulation.run(90_000)
+  return result
+}
+
+t.test('a first version gives way to a deploy, which keeps its local files', async (t) => {
+  const site = await createSite(['a', 'b'])
+  for (const name of ['a', 'b']) await install(site, name, `local ${name}`)
+  t.same([site.texts(), site.problemsOf('a'), site.tried], [['local a', 'local b'], [], []])
+  site.simulation.disk(site.nodes.a).writeFile('/opt/app/.env', 'secret')
+  await site.deploy('one')
+  t.same([site.texts(), site.read('a', '.env')], [['one', 'one'], 'secret'])
+})
+
+t.test('a version stays beside peers with the one before, and does not spread', async (t) => {
+  const site = await createSite(['a', 'b'])
+  await site.deploy({ main: 'one', db: 'rows' }, { data: ['db'] })
+  await site.deploy('broken')
+  t.has(await install(site, 'a', 'local'), { isNew: true, putAside: [], warnings: [] })
+  t.same([site.texts(), site.read('a', 'db'), site.problemsOf('a')], [['local', 'one'], 'rows', []])
+  t.has(await install(site, 'a', 'local'), { isNew: false })
+  await site.deploy('two')
+  t.same(site.texts(), ['two', 'two'])
+})
+
+t.test('a failed deploy returns to the installed version, and so does --back', async (t) => {
+  const site = await createSite(['a'])
+  await install(site, 'a', 'local')
+  t.type(await site.deploy('broken'), Error)
+  t.equal(site.read('a'), 'local')
+  await site.deploy('one')
+  await site.deploy(undefined)
+  t.equal(site.read('a'), 'local')
+})
+
+t.test('a rollback does not spread what was installed on one of the machines', async (t) => {
+  const site = await createSite(['a', 'b'])
+  await site.deploy('good')
+  await install(site, 'b', 'experiment')
+  await site.deploy('bad')
+  await site.deploy(undefined)
+  t.same(site.texts(), ['good', 'good'])
+})
+
+t.test('a fetcher that only serves its version keeps the installation out', async (t) => {
+  const site = await createSite(['a'])
+  await install(site, 'a', 'local')
+  await t.rejects(
+    site.simulation.runUntil(begin(site, 'a', 'other', false)),
+    /updates \/opt: end it/,
+  )
+})
+
+t.test('a deploy whose trial was interrupted does not hold it up', async (t) => {
+  const site = await createSite(['a'])
+  await site.deploy('one')
+  const laptop = await site.laptop('two')
+  deploy(laptop, 'G', '/app').catch(() => {})
+  await site.simulation.runUntil(() => site.tried.includes('a two'))
+  await site.simulation.runUntil(begin(site, 'a', 'local'))
+  t.equal(site.read('a'), 'local')
+})
+
+t.test('the power may fail after each step, and the next call finishes', async (t) => {
+  const wrong = []
+  let steps = 0
+  for (let isCut = true; isCut; steps++) {
+    const site = await createSite(['a'], { seed: steps + 1 })
+    const { simulation } = site
+    await simulation.runUntil(begin(site, 'a', 'old'))
+    simulation.disk(site.nodes.a).writeFile('/opt/app/.env', 'secret')
+    let count = 0
+    simulation.observe({ disk: ({ call }) => /rename|link|fsync/.test(call) && count++ })
+    begin(site, 'a', 'new').then(() => {
+      isCut = false
+    })
+    await simulation.runUntil(() => count > steps || !isCut)
+    const again = begin(site, 'a', 'new')
+    if (![isCut ? 'old' : 'new', 'new'].includes(site.read('a'))) wrong.push(`after step ${steps}`)
+    await simulation.runUntil(again)
+    if (site.read('a') + site.read('a', '.env') !== 'newsecret') wrong.push(`end of ${steps}`)
+  }
+  t.same(wrong, [])
+  t.ok(steps > 15, `${steps} steps`)
+})
+
+t.test('it takes over a plain folder on a real disk', NEEDS_LINKS, async (t) => {
+  const root = t.testdir({ app: { main: 'new' }, opt: { app: { main: 'old', '.env': 'secret' } } })
+  const [folder, to] = [join(root, 'app'), join(root, 'opt')]
+  const read = (name) => readFileSync(join(to, 'app', name), 'utf8')
+  await installVersion(folder, { to, group: 'G' })
+  t.same([read('main'), read('.env')], ['new', 'secret'])
+  await t.rejects(installVersion(folder, { to }), /needs the option group/)
+  await t.rejects(installVersion(join(folder, 'main'), { to, group: 'G' }), /is a file/)
+})
+
+t.test('a fetcher does not report the failure of an application beside its own', async (t) => {
+  const site = await createSite(['a'])
+  await site.deploy('broken')
+  const { disk, host } = site.nodes.a
+  site.simulation.disk(site.nodes.a).writeFile('/new/camera/main', 'one')
+  const tools = { store: createStore(disk, hash), storage: host.storage }
+  await site.simulation.runUntil(
+    installFolder(tools, host.clock, '/new/camera', { to: '/opt', group: 'G' }),
+  )
+  site.off('a')
+  await site.on('a', { accept: ({ name }) => name === 'camera' })
+  await site.simulation.run(5_000)
+  t.same(site.problemsOf('a'), [])
+})
