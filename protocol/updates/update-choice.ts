@@ -100,7 +100,25 @@ export function failureIn(
   return failed.find(isIt)?.reason
 }
 
-/** @param overwrite whether the user lets other publishers replace the folder. */
+/** What the steps of choose() know about an offer and the machine. */
+interface Comparison {
+  readonly known: KnownOffers
+  readonly state: UpdateState
+  readonly key: string
+  /** The offered version, with all metadata that peers have announced. */
+  readonly value: OfferValue
+  /** The machine's own version, also with that metadata. */
+  readonly current: (Version & ReleaseMetadata) | undefined
+  /** The `at` that a new version has to exceed. */
+  readonly floor: number
+  /** Whether the publisher of the offered version is connected. */
+  readonly hasPublisher: boolean
+}
+
+/**
+ * Gives the verdict on an offer. The first step that has one decides.
+ * @param overwrite whether the user lets other publishers replace the folder.
+ */
 export function choose(
   known: KnownOffers,
   state: UpdateState,
@@ -109,29 +127,66 @@ export function choose(
 ): Choice {
   const value = known.catalog.complete(key, announced)
   if (!known.signatures.allows(key, value, 'update')) return { verdict: 'refused' }
-  const floor = floorAt(known, state) ?? -1
-  const current = state.current && metadataOf(known, state.key, state.current)
-  const hasPublisher = known.hasPublisher(key, value.id)
-  const isHere = isSame(state.current, value)
-  if (failureIn(state, value) !== undefined && !isHere) return { verdict: 'failed' }
-  const isKnown = isHere && value.release?.mark === current?.release?.mark
-  if (!isKnown && !hasTurn(known, key, value)) return { verdict: 'held' }
-  if (!isKnown && value.at <= floor) return { verdict: 'outdated' }
-  if (isHere) return { verdict: 'same' }
-  if (value.id === current?.plainId) return { verdict: 'outdated' }
-  // Versions from two different shares cannot be ordered, so only a connected publisher can replace the folder.
-  if (key !== state.key && value.release === undefined) {
-    return { verdict: !hasPublisher ? 'outdated' : overwrite ? 'take' : 'foreign' }
+
+  const comparison: Comparison = {
+    known,
+    state,
+    key,
+    value,
+    floor: floorAt(known, state) ?? -1,
+    current: state.current && metadataOf(known, state.key, state.current),
+    hasPublisher: known.hasPublisher(key, value.id),
   }
-  if (hasPublisher && isTrusted(value, current)) return { verdict: 'take' }
+  return (
+    checkEligibility(comparison) ??
+    compareContent(comparison) ??
+    decideWithoutAncestry(comparison, overwrite) ??
+    compareAncestry(comparison)
+  )
+}
+
+/** Stops a version that has failed here, is not due on this machine, or is a replay. */
+function checkEligibility(comparison: Comparison): Choice | undefined {
+  const { known, state, key, value, current, floor } = comparison
+  const isInstalled = isSame(state.current, value)
+  if (!isInstalled && failureIn(state, value) !== undefined) return { verdict: 'failed' }
+
+  const isCurrentRelease = isInstalled && value.release?.mark === current?.release?.mark
+  if (isCurrentRelease) return undefined
+  if (!hasTurn(known, key, value)) return { verdict: 'held' }
+  return value.at <= floor ? { verdict: 'outdated' } : undefined
+}
+
+/** Recognizes the machine's own files, also in the plain form that an earlier Lyre passes on. */
+function compareContent({ state, value, current }: Comparison): Choice | undefined {
+  if (isSame(state.current, value)) return { verdict: 'same' }
+  return value.id === current?.plainId ? { verdict: 'outdated' } : undefined
+}
+
+/** If ancestry cannot order two versions, only a connected publisher may replace the folder. */
+function decideWithoutAncestry(comparison: Comparison, overwrite: boolean): Choice | undefined {
+  const { state, key, value, current, hasPublisher } = comparison
+  const isOfOtherShare = key !== state.key && value.release === undefined
+  if (isOfOtherShare && !hasPublisher) return { verdict: 'outdated' }
+  if (isOfOtherShare) return { verdict: overwrite ? 'take' : 'foreign' }
+  if (hasPublisher) return isTrusted(value, current) ? { verdict: 'take' } : undefined
+
   // If the stored state was lost, the active version may be newer than the offered one.
   const isUnknown = current?.at === 0 && current.id !== FOUND.id && idOf(current) === undefined
-  if (isUnknown && !hasPublisher) return { verdict: 'conflict', rival: current }
+  return isUnknown ? { verdict: 'conflict', rival: current } : undefined
+}
+
+/** Takes the offered version only if it replaces the machine's own and all other offered ones. */
+function compareAncestry(comparison: Comparison): Choice {
+  const { known, state, key, value, current, floor, hasPublisher } = comparison
   const valid = isUnauthorized(known, state, state.current) ? undefined : current
   if (valid !== undefined && replaces(valid, value)) return { verdict: 'outdated' }
-  // Also check the current version's ancestry: this machine may never have run those ancestors, and then has no proof for them.
-  const isNamed = current !== undefined && value.at <= (coveredAt(current, value) ?? -1)
-  if (valid !== current && isNamed && !hasPublisher) return { verdict: 'outdated' }
+
+  // The ancestry of an unauthorized version still counts against offers of peers, because this
+  // machine may never have run those ancestors, and then has no proof for them.
+  const isAncestor = current !== undefined && value.at <= (coveredAt(current, value) ?? -1)
+  if (valid !== current && isAncestor && !hasPublisher) return { verdict: 'outdated' }
+
   const others: VersionMetadata[] = [
     // A locally installed version need not be in the ancestry, because only this machine has it.
     ...(valid && !valid.isLocal ? [valid] : []),

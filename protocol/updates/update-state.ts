@@ -63,10 +63,13 @@ export function isSame(one: Version | undefined, other: Version): boolean {
 /** Stands for the files that were in the folder before the first update. */
 export const FOUND: Version = { id: 'found', at: 0 }
 
+/** The kind of a switch back to the current version, as the state file spells it. */
+export const ROLLBACK = 'return'
+
 /** An unfinished switch from one version to another. */
 export interface Pending {
-  /** `trial`: the version is visible. `return`: a rollback, because it has failed. The current one is visible again. */
-  readonly kind: 'trial' | 'return'
+  /** In a trial, the new version is visible. In a rollback, the current one is visible again. */
+  readonly kind: 'trial' | typeof ROLLBACK
   readonly version: Version
   /** How often the trial has begun. */
   readonly attempts: number
@@ -153,7 +156,7 @@ export function afterTrial(state: UpdateState, failure: string | undefined): Upd
   const { current, previous, pending, failed } = state
   if (pending === undefined) return state
   const { version } = pending
-  if (pending.kind === 'return') {
+  if (pending.kind === ROLLBACK) {
     const add = (one: UpdateState['failed'][number]) =>
       failure === undefined || one.id !== version.id
         ? one
@@ -173,7 +176,7 @@ export function afterTrial(state: UpdateState, failure: string | undefined): Upd
     ...state,
     previous: previous?.id === version.id ? undefined : previous,
     pending: {
-      kind: 'return',
+      kind: ROLLBACK,
       version,
       attempts: 0,
       leftOut: pending.leftOut,

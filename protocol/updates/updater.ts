@@ -27,14 +27,14 @@ export type StepFailure = 'halted' | 'superseded' | 'error'
 
 /** A step that the caller has to perform. updater.md explains each kind. */
 export type Step<Offer> =
-  | { readonly kind: 'show' | 'fetching' }
+  | { readonly kind: 'publish' | 'fetching' }
   | { readonly kind: 'open'; readonly offer: Offer | undefined }
   | { readonly kind: 'resume'; readonly pending: Pending }
   | { readonly kind: 'amend'; readonly change: Partial<UpdateState> }
   | { readonly kind: 'pause'; readonly ms: number }
   | { readonly kind: 'waiting'; readonly offer: Offer; readonly delay: Delay }
   | { readonly kind: 'chosen' | 'declined'; readonly offer: Offer; readonly choice: Choice }
-  | { readonly kind: 'begin' | 'list' | 'keep' | 'replace' | 'superseded'; readonly offer: Offer }
+  | { readonly kind: 'begin' | 'list' | 'repair' | 'replace' | 'superseded'; readonly offer: Offer }
 
 type Steps<Offer, Result = void> = Generator<Step<Offer>, Result, void>
 
@@ -169,7 +169,7 @@ export class UpdateMachine<Offer> {
   *#steps(): Steps<Offer> {
     const { state } = this.#context
     const offer = this.#deferral === undefined ? this.#wanted : undefined
-    if (state().pending === undefined) yield { kind: 'show' }
+    if (state().pending === undefined) yield { kind: 'publish' }
     // Skip `open` if there is nothing to write: a machine that only serves its version may have a read-only SD card.
     if ((offer ?? state().pending ?? this.#unsavedMetadata()) !== undefined) {
       yield { kind: 'open', offer }
@@ -204,7 +204,7 @@ export class UpdateMachine<Offer> {
       if (verdict === 'same' && at <= this.#handledAt) return undefined
       yield { kind: 'fetching' }
       yield { kind: 'list', offer }
-      if (verdict === 'same') yield { kind: 'keep', offer }
+      if (verdict === 'same') yield { kind: 'repair', offer }
       else yield* this.#replace(offer)
     } else {
       yield { kind: 'declined', offer, choice }

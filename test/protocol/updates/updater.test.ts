@@ -72,7 +72,7 @@ function createFolder(current = ONE, more = {}) {
         if (step.kind === 'amend') Object.assign(folder.state, step.change)
         if (step.kind === 'resume') folder.state = afterTrial(folder.state, undefined)
         if (step.kind === 'declined') names.push(step.choice.verdict)
-        else if (!/show|begin|chosen|fetching|list/.test(step.kind))
+        else if (!/publish|begin|chosen|fetching|list/.test(step.kind))
           names.push(step.delay ?? step.kind)
         if (step.kind === last) break
       }
@@ -233,9 +233,9 @@ t.test('only a new release tries a failed version again (updater.md 2.5)', async
 t.test('the current version is checked once (updater.md 2.6)', async (t) => {
   const folder = createFolder()
   const again = () => folder.offer(ONE) && folder.run()
-  t.same([again(), again()], ['open keep', 'open'])
+  t.same([again(), again()], ['open repair', 'open'])
   folder.machine.handleList()
-  t.equal(again(), 'open keep')
+  t.equal(again(), 'open repair')
 })
 
 t.test('a local version gives way only to one that is new here (updater.md 2.7)', async (t) => {

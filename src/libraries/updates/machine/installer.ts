@@ -11,6 +11,7 @@ import {
   isSame,
   nameOf,
   type Pending,
+  ROLLBACK,
   type UpdateState,
   unlessEmpty,
   type Version,
@@ -111,7 +112,7 @@ export class Installer {
     if (pending === undefined) return
     const { version, leftOut, needs, isUntried } = pending
     await this.resume(
-      needs || isUntried ? { kind: 'return', version, leftOut, attempts: 0 } : pending,
+      needs || isUntried ? { kind: ROLLBACK, version, leftOut, attempts: 0 } : pending,
     )
   }
 
@@ -120,68 +121,34 @@ export class Installer {
    * @param confirm as in replace().
    * @throws if a new deploy finds that the version does not work, or if it is merely re-offered after an operator's manual switch.
    */
-  async keep(source: VersionSource, confirm: Confirm): Promise<void> {
+  async repair(source: VersionSource, confirm: Confirm): Promise<void> {
     const { key, name, from, version } = source
     const releaseFolders = this.#releaseFolders
     const { current, data = [] } = this.#state
     const { release } = version
     const isLater = version.at > (this.#context.floorAt?.(this.#state) ?? current?.at ?? 0)
     const isNewDeploy = isLater && release !== undefined && release.mark !== current?.release?.mark
+
+    // Only a new deploy or a local install may undo what an operator has done by hand, because
+    // peers offer the version again after each start.
+    const isRequested = isNewDeploy || source.isLocal === true
     const byHand = await releaseFolders.linkedByHand(this.#state)
-    // Only a new deploy or a local install may undo an operator's manual switch, because peers re-offer the version after each start.
-    const isAsked = isNewDeploy || source.isLocal === true
-    if (byHand !== undefined && !isAsked) {
-      throw new UsageError(
-        `${this.#versions.root.at(CURRENT)} leads to ${nameOf(byHand)}, but the installed version of ${name} is ${nameOf(current ?? version)}: deploy the version that should run (lyre deploy, or lyre deploy --back), or restore the link and restart the application`,
-      )
-    }
-    const isUntidy = isAsked && this.#versions.root.bestEffort.reset()
+    if (byHand !== undefined && !isRequested) throw this.#manualSwitchError(source, byHand)
+    const hadFailedSteps = isRequested && this.#versions.root.bestEffort.reset()
     const manifest = await source.manifest(await this.#versions.manifestOf(version))
     const conflicts = await this.#versions.inTheWay(topsOf(manifest))
-    if (!isAsked || !isOn(this.#context.options.overwrite)) this.#refuse(conflicts)
+    if (!isRequested || !isOn(this.#context.options.overwrite)) this.#refuse(conflicts)
+
+    const incoming: IncomingVersion = { version, manifest, key, found: [], overwrite: false }
     await this.#fetch(source, manifest, [], confirm)
-    const incoming = { version, manifest, key, found: [], overwrite: false }
-    const announce = (): Promise<void> => this.#save({ ...this.#state, needsStart: true }, confirm)
-    if (!(await releaseFolders.has(version))) {
-      await announce()
-      await this.#retryWhileFull(
-        () => releaseFolders.build({ ...this.#state, current: undefined }, incoming),
-        confirm,
-      )
-      await releaseFolders.removeTempFiles()
-    }
+    await this.#rebuildIfMissing(incoming, confirm)
     await this.#retire(confirm)
-    if (byHand !== undefined) {
-      await announce()
-      await this.#retryWhileFull(() => releaseFolders.gatherLinkedByHand(this.#state), confirm)
-    }
-    if (
-      release &&
-      (isNewDeploy || carriesAll(this.#state) || release.data.some((path) => !data.includes(path)))
-    ) {
-      const plan = await releaseFolders.plan(this.#state, incoming)
-      // Request a start when data paths first appear, because the start command may have to prepare the data, as in `lyre install`.
-      if (isNewDeploy && data.length === 0 && plan.shared.paths.length > 0) await announce()
-      await releaseFolders.admitData(plan)
-      const state = {
-        ...this.#state,
-        data: unlessEmpty(plan.shared.paths),
-        carried: unlessEmpty(plan.carried.paths),
-        inherits: undefined,
-      }
-      await this.#save(withData(state, isNewDeploy ? plan.data.paths : undefined), confirm)
-      await this.#retire(confirm)
-    }
-    await this.#retryWhileFull(
-      () => releaseFolders.restore(this.#state, incoming, announce),
-      confirm,
-    )
-    if (conflicts.length > 0) {
-      await announce()
-      await this.#retryWhileFull(() => releaseFolders.evict(conflicts), confirm)
-    }
-    await this.#retryWhileFull(() => releaseFolders.show(this.#state), confirm)
-    if (byHand !== undefined || isUntidy) await releaseFolders.tidy(this.#state)
+    if (byHand !== undefined) await this.#gatherAfterManualSwitch(confirm)
+    await this.#applyDataPaths(incoming, { formerData: data, isNewDeploy }, confirm)
+    await this.#restoreEntries(incoming, conflicts, confirm)
+
+    await this.#retryWhileFull(() => releaseFolders.activate(this.#state), confirm)
+    if (byHand !== undefined || hadFailedSteps) await releaseFolders.tidy(this.#state)
     if (isNewDeploy) await this.#checkAgain(source)
     if (isLater) {
       const needsStart = isNewDeploy ? undefined : this.#state.needsStart
@@ -202,7 +169,7 @@ export class Installer {
     await this.#retire(confirm)
     const before = this.#state
     const { current } = before
-    if (isSame(current, version)) return await this.keep(source, confirm)
+    if (isSame(current, version)) return await this.repair(source, confirm)
     const manifest = await source.manifest(await this.#versions.manifestOf(version))
     versions.root.bestEffort.reset()
     await this.#releaseFolders.tidy(before, version)
@@ -256,6 +223,80 @@ export class Installer {
       throw error
     }
     await this.#settle(version, before, confirm)
+  }
+
+  #manualSwitchError({ name, version }: VersionSource, linked: Version): UsageError {
+    const installed = this.#state.current ?? version
+    return new UsageError(
+      `${this.#versions.root.at(CURRENT)} leads to ${nameOf(linked)}, but the installed version of ${name} is ${nameOf(installed)}: deploy the version that should run (lyre deploy, or lyre deploy --back), or restore the link and restart the application`,
+    )
+  }
+
+  /** Call it before a repair changes the program's files, so that a power cut loses no restart. */
+  #requireRestart(confirm: Confirm): Promise<void> {
+    return this.#save({ ...this.#state, needsStart: true }, confirm)
+  }
+
+  async #rebuildIfMissing(incoming: IncomingVersion, confirm: Confirm): Promise<void> {
+    const releaseFolders = this.#releaseFolders
+    if (await releaseFolders.has(incoming.version)) return
+
+    await this.#requireRestart(confirm)
+    await this.#retryWhileFull(
+      () => releaseFolders.build({ ...this.#state, current: undefined }, incoming),
+      confirm,
+    )
+    await releaseFolders.removeTempFiles()
+  }
+
+  async #gatherAfterManualSwitch(confirm: Confirm): Promise<void> {
+    await this.#requireRestart(confirm)
+    await this.#retryWhileFull(() => this.#releaseFolders.gatherLinkedByHand(this.#state), confirm)
+  }
+
+  /** Stores the data paths of a release whose files are installed already. */
+  async #applyDataPaths(
+    incoming: IncomingVersion,
+    { formerData, isNewDeploy }: { formerData: readonly string[]; isNewDeploy: boolean },
+    confirm: Confirm,
+  ): Promise<void> {
+    const { release } = incoming.version
+    if (release === undefined) return
+    const hasNewPaths = release.data.some((path) => !formerData.includes(path))
+    if (!isNewDeploy && !hasNewPaths && !carriesAll(this.#state)) return
+
+    const plan = await this.#releaseFolders.plan(this.#state, incoming)
+    // The start command may have to prepare the first data paths, as that of `lyre install` does.
+    if (isNewDeploy && formerData.length === 0 && plan.shared.paths.length > 0) {
+      await this.#requireRestart(confirm)
+    }
+    await this.#releaseFolders.admitData(plan)
+
+    const state = {
+      ...this.#state,
+      data: unlessEmpty(plan.shared.paths),
+      carried: unlessEmpty(plan.carried.paths),
+      inherits: undefined,
+    }
+    await this.#save(withData(state, isNewDeploy ? plan.data.paths : undefined), confirm)
+    await this.#retire(confirm)
+  }
+
+  /** Restores missing files, and the links in `to` that other entries have replaced. */
+  async #restoreEntries(
+    incoming: IncomingVersion,
+    conflicts: readonly { readonly name: string }[],
+    confirm: Confirm,
+  ): Promise<void> {
+    const releaseFolders = this.#releaseFolders
+    await this.#retryWhileFull(
+      () => releaseFolders.restore(this.#state, incoming, () => this.#requireRestart(confirm)),
+      confirm,
+    )
+    if (conflicts.length === 0) return
+
+    await this.#requireRestart(confirm)
+    await this.#retryWhileFull(() => releaseFolders.evict(conflicts), confirm)
   }
 
   /** Moves the content of former data paths to the backup folder. */
@@ -332,25 +373,25 @@ export class Installer {
     for (let { pending } = this.#state; pending !== undefined; { pending } = this.#state) {
       // The version never ran, so it does not count as failed. If the cause persists, the next attempt reports it.
       if (pending.isUntried) return this.#withdraw(before)
-      if (pending.kind === 'return') this.#context.report('returning', errorNow())
+      if (pending.kind === ROLLBACK) this.#context.report('returning', errorNow())
       // After a restart there is no `confirm` to cancel a wait for disk space, so an inactive version does not wait.
       const mayWait =
         confirm !== undefined ||
-        pending.kind === 'return' ||
+        pending.kind === ROLLBACK ||
         isSame(await this.#versions.linked(), pending.version)
-      const show = (): Promise<void> => this.#releaseFolders.show(this.#state)
+      const activate = (): Promise<void> => this.#releaseFolders.activate(this.#state)
       try {
         await (mayWait
-          ? this.#retryWhileFull(show, pending.kind === 'trial' ? confirm : undefined)
-          : show())
+          ? this.#retryWhileFull(activate, pending.kind === 'trial' ? confirm : undefined)
+          : activate())
       } catch (error) {
-        if (pending.kind === 'return' || this.#signal.aborted) throw error
+        if (pending.kind === ROLLBACK || this.#signal.aborted) throw error
         // Do not withdraw a version that may be running from an earlier attempt. Only a failed trial may roll it back.
         if (pending.attempts > 1 && isSame(await this.#versions.linked(), pending.version)) {
           await this.amend({ pending: { ...pending, attempts: pending.attempts - 1 } })
           throw error
         }
-        await this.amend({ pending: { ...pending, kind: 'return', isUntried: true } })
+        await this.amend({ pending: { ...pending, kind: ROLLBACK, isUntried: true } })
         await this.#withdraw(before)
         confirm?.()
         throw new UsageError(`${name} cannot become visible: ${(error as Error).message}`)
@@ -375,7 +416,7 @@ export class Installer {
 
   /** Undoes the switch to a version that was never tried. */
   async #withdraw({ key, name, from }: UpdateState): Promise<void> {
-    await this.#retryWhileFull(() => this.#releaseFolders.show(this.#state))
+    await this.#retryWhileFull(() => this.#releaseFolders.activate(this.#state))
     await this.amend({ key, name, from, pending: undefined })
     await this.#releaseFolders.removeTempFiles()
   }
@@ -389,7 +430,7 @@ export class Installer {
     if (attempts > ATTEMPTS_MAX) return `its trial was interrupted ${ATTEMPTS_MAX} times`
     if (kind === 'trial') this.#context.report('trying')
     const facts = { id: idOf(version), name, from, folder: options.to }
-    const trial = { ...facts, isReturn: kind === 'return', attempt: attempts }
+    const trial = { ...facts, isReturn: kind === ROLLBACK, attempt: attempts }
     const isDeploy = kind === 'trial' && version.release !== undefined
     const before = isDeploy ? await listPrograms(this.#versions.root.disk) : undefined
     const failure =

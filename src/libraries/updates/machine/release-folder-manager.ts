@@ -9,6 +9,7 @@ import {
   isSame,
   nameOf,
   outgoingIn,
+  ROLLBACK,
   type UpdateState,
   type Version,
   visibleIn,
@@ -247,15 +248,15 @@ export class ReleaseFolders {
   }
 
   /** Activates the version that the state names. Resolves when that would survive a power cut. */
-  async show(state: UpdateState): Promise<void> {
+  async activate(state: UpdateState): Promise<void> {
     const versions = this.#versions
     const { bestEffort } = this.#root
     const { pending } = state
     const [visible, outgoing] = [visibleIn(state), outgoingIn(state)]
-    const isReturn = pending?.kind === 'return'
-    if (outgoing !== undefined && !isReturn) {
+    const isRollback = pending?.kind === ROLLBACK
+    if (outgoing !== undefined && !isRollback) {
       await this.#takeOver(state.key, outgoing, await versions.namesIn(visible))
-      await versions.prepareReturn(outgoing)
+      await versions.prepareRollback(outgoing)
     }
     const to = visible && (await this.#releaseFolderOf(nameOf(visible)))
     const from =
@@ -264,9 +265,9 @@ export class ReleaseFolders {
         : undefined
     // In a rollback, the steps are best-effort, so that nothing the failed version did keeps the previous one from starting.
     const attempt = (task: string, act: Promise<unknown>): Promise<unknown> =>
-      isReturn ? bestEffort.attempt(task, act) : act
+      isRollback ? bestEffort.attempt(task, act) : act
     await attempt('move the data', this.#shareData(state, from, to))
-    if (isReturn && to !== undefined) {
+    if (isRollback && to !== undefined) {
       await attempt(
         `remove the links in ${to.folder}`,
         LocalFiles.removeLinksToCurrent(this.#root, to),
@@ -311,14 +312,14 @@ export class ReleaseFolders {
     const { current, previous } = state
     const namesOf = (...versions: (Version | undefined)[]): string[] =>
       versions.flatMap((version) => (version === undefined ? [] : nameOf(version)))
-    const shown = namesOf(current, await this.#versions.linked())
-    const kept = [...shown, ...namesOf(previous, coming)]
+    const active = namesOf(current, await this.#versions.linked())
+    const kept = [...active, ...namesOf(previous, coming)]
     await this.removeTempFiles()
     for (const name of await root.disk.readdir(root.path)) {
       const [, version] = VERSION_FILE.exec(name) ?? []
       if (version !== undefined && !kept.includes(version)) await this.#remove(name)
     }
-    const names = (await this.#former.list()).filter((name) => !shown.includes(name))
+    const names = (await this.#former.list()).filter((name) => !active.includes(name))
     const programs = names.every((name) => kept.includes(name)) ? [] : await listPrograms(root.disk)
     for (const name of names) {
       const removes = !kept.includes(name) && !(await this.#former.isInUse(name, programs))
@@ -337,8 +338,8 @@ export class ReleaseFolders {
     const { current } = state
     const data = new DataPaths(state.data)
     const from = await this.#releaseFolderOf(name)
-    const isShown = current !== undefined && (await this.has(current))
-    const to = isShown ? await this.#releaseFolderOf(nameOf(current)) : undefined
+    const isActive = current !== undefined && (await this.has(current))
+    const to = isActive ? await this.#releaseFolderOf(nameOf(current)) : undefined
     const shared = this.#sharedData(data)
     if (to === undefined) await shared.gather(from, false)
     else await this.#collect(state, shared, { from, to, kind: switchKindOf(state) })
@@ -365,20 +366,20 @@ export class ReleaseFolders {
     const versions = this.#versions
     const { pending } = state
     if (state.data === undefined) return
-    const isReturn = pending?.kind === 'return'
+    const isRollback = pending?.kind === ROLLBACK
     const ofOutgoing = this.#sharedData(new DataPaths(state.data))
-    const ofVisible = this.#sharedData(new DataPaths((!isReturn && pending?.data) || state.data))
-    if (!isReturn) {
+    const ofVisible = this.#sharedData(new DataPaths((!isRollback && pending?.data) || state.data))
+    if (!isRollback) {
       const linked = (await versions.linked())?.id
       if (outgoing !== undefined && outgoing.name === linked) await ofOutgoing.dropDeleted(outgoing)
       if (visible !== undefined && visible.name === linked) await ofVisible.dropDeleted(visible)
     }
-    if (outgoing !== undefined) await ofOutgoing.gather(outgoing, !isReturn)
+    if (outgoing !== undefined) await ofOutgoing.gather(outgoing, !isRollback)
     if (visible !== undefined) await ofVisible.gather(visible, true)
-    const manifest = pending && !isReturn && (await versions.manifestOf(pending.version))
+    const manifest = pending && !isRollback && (await versions.manifestOf(pending.version))
     if (visible !== undefined && manifest)
       await ofVisible.addInitialData(visible, decodeManifest(manifest))
-    if (outgoing !== undefined && !isReturn) await ofOutgoing.link(outgoing)
+    if (outgoing !== undefined && !isRollback) await ofOutgoing.link(outgoing)
     if (visible !== undefined) await ofVisible.link(visible)
   }
 

@@ -4,7 +4,12 @@ import { readAncestry } from '../../../../protocol/files/ancestry.ts'
 import { groupOfOffer } from '../../../../protocol/files/files.ts'
 import { readRelease } from '../../../../protocol/files/releases.ts'
 import { readProofs, readSigned } from '../../../../protocol/files/signatures.ts'
-import type { Pending, UpdateState, Version } from '../../../../protocol/updates/update-state.ts'
+import {
+  type Pending,
+  ROLLBACK,
+  type UpdateState,
+  type Version,
+} from '../../../../protocol/updates/update-state.ts'
 import { UsageError } from '../../kit.ts'
 
 const FORMAT_VERSION = 1
@@ -63,7 +68,7 @@ export function decodeState(text: string, path: string): UpdateState | undefined
 }
 
 function isPending(pending: Pending | null): boolean {
-  if (pending?.kind !== 'trial' && pending?.kind !== 'return') return false
+  if (pending?.kind !== 'trial' && pending?.kind !== ROLLBACK) return false
   const { version, attempts, leftOut, data, needs = [] } = pending
   return (
     isVersion(version) &&

@@ -144,13 +144,13 @@ export class Updater {
   /** The holders of an offer have changed. */
   handleHolders(key: string): void {
     if (!this.#machine.follows(key)) return
-    this.#showRelease()
+    this.#reportRelease()
     this.#machine.handleHolders()
   }
 
   /** The list of devices has changed. */
   handleList(): void {
-    this.#showRelease()
+    this.#reportRelease()
     this.#machine.handleList()
   }
 
@@ -186,7 +186,7 @@ export class Updater {
         if (isEnd) break
         this.#retry.set(machine.pollTimeout())
       }
-      await this.#show()
+      await this.#publish()
     }
     this.#work = undefined
   }
@@ -194,8 +194,8 @@ export class Updater {
   #take(step: Step<Offer>): Promise<void> | void {
     const installer = this.#installer
     switch (step.kind) {
-      case 'show':
-        return this.#show()
+      case 'publish':
+        return this.#publish()
       case 'open':
         if (step.offer !== undefined) this.#subject = subjectOf(step.offer)
         return installer.open()
@@ -216,14 +216,14 @@ export class Updater {
       case 'pause':
         return this.#pause(step.ms)
       case 'chosen':
-        return this.#showChoice(step.offer, step.choice)
+        return this.#reportChoice(step.offer, step.choice)
       case 'declined':
         return this.#decline(step.offer, step.choice)
       case 'fetching':
         return this.#report('fetching')
       case 'list':
         return this.#list(step.offer)
-      case 'keep':
+      case 'repair':
       case 'replace': {
         const source = versionSourceOf(step.offer, this.#context.scope, this.#context.options)
         return installer[step.kind](source, () => this.#confirm(step.offer))
@@ -244,7 +244,7 @@ export class Updater {
     return 'error'
   }
 
-  #showChoice(offer: Offer, { verdict, rival }: Choice): void {
+  #reportChoice(offer: Offer, { verdict, rival }: Choice): void {
     const { version } = internalsOf(offer).renew()
     const { status } = this.#context
     status.handleConflict(rival && { name: offer.name, ids: [offer.id, rival.id] })
@@ -309,13 +309,13 @@ export class Updater {
     this.#signal.throwIfAborted()
   }
 
-  #showRelease(): void {
+  #reportRelease(): void {
     const { state } = this
     const { hub, status } = this.#context
     status.handleRelease(state, hub.hasPublisher(state.key, state.current?.id ?? ''))
   }
 
-  async #show(): Promise<void> {
+  async #publish(): Promise<void> {
     await this.#announcer.serve(this.state)
     const { state } = this
     this.#context.status.handleSigner(
@@ -324,7 +324,7 @@ export class Updater {
     )
     this.#manualChanges.renew()
     this.#context.status.handleFailedSteps(state.name, this.#versions.root.bestEffort.failures)
-    this.#showRelease()
+    this.#reportRelease()
     this.#announce()
   }
 

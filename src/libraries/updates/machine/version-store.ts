@@ -195,7 +195,7 @@ export class VersionStore {
   }
 
   /** Creates the symlink to this version in advance, so that a rollback needs no disk space. */
-  prepareReturn(version: Version): Promise<void> {
+  prepareRollback(version: Version): Promise<void> {
     return unlessFull(this.#prepare(version))
   }
 
