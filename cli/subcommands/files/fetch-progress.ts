@@ -39,6 +39,8 @@ export interface FetchSettings extends NodeSettings, WaitSettings {
   readonly trial?: number
   /** Ask `lyre deploy` to also send the application's packages. */
   readonly packages?: true
+  /** The folder in which `lyre install` keeps the settings of the application. */
+  readonly installation?: string
   /** The most bytes that an offer may take. */
   readonly max?: number
 }

@@ -24,6 +24,7 @@ import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { defaultName } from '../../shared/user-identity.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { formatSize } from '../../terminal/transfer-progress.ts'
+import { openInstalledApp } from '../install/updater/installed-app.ts'
 import { parseSize } from '../log/settings.ts'
 import { AtomicUpdates } from './atomic-updates.ts'
 import { Fetches, type FetchSettings } from './fetch-progress.ts'
@@ -66,6 +67,7 @@ export function declare(subcommand: Subcommand): void {
     )
     .option('--trial <duration>', 'how long each command may take (default 60s)', parseTrial)
     .option('--packages', 'ask lyre deploy to also send the packages of the application')
+    .option('--installation <folder>', 'be the updater that lyre install has set up', parsePath)
     .option('--max <size>', 'refuse larger offers (default 16G)', parseSize)
   withWait(subcommand, 'how long to look for an offer', { ms: WAIT_MS })
   withNetwork(withJson(withName(subcommand, USER_NAME))).addHelpText(
@@ -117,7 +119,10 @@ function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[])
   if (group === undefined) throw new UsageError('name the group that has the files: --group GROUP')
   if (to === undefined && !list) throw new UsageError('name the folder for the files: --to FOLDER')
   checkCommandFlags(settings)
-  const isAtomic = !list && (settings.atomic || (settings.then ?? settings.check) !== undefined)
+  const folder = settings.installation
+  const installed = folder === undefined ? undefined : openInstalledApp(folder)
+  const hasTrial = (installed ?? settings.then ?? settings.check) !== undefined
+  const isAtomic = !list && (settings.atomic || hasTrial)
   if (settings.packages && !isAtomic) {
     throw new UsageError('--packages is for updates: add --atomic, or --then COMMAND')
   }
@@ -169,17 +174,8 @@ function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[])
       // Wait for the work even if no offer was found, because an interrupted trial is repeated even without a peer.
       if (found.length === 0) await work.done()
       signal.throwIfAborted()
-      const refusal = lyre.problems().findLast(({ code }) => code === 'forbidden')
-      if (found.length === 0 && refusal !== undefined) {
-        printError(`no offer to ${sanitize(group)} can be taken: ${sanitize(refusal.text)}`, [])
-        return 1
-      }
       if (found.length === 0) {
-        const called = names.length === 0 ? '' : ` called ${sanitize(names.join(' or '))}`
-        const flag = settings.from === undefined ? '--peer' : '--from'
-        const by = from === undefined ? '' : ` by ${sanitize(from)} (${flag})`
-        const why = `nothing${called} is offered to ${sanitize(group)}${by}: start lyre share there`
-        printError(`${why}, or wait longer with --wait while it reads large files`)
+        explainNoOffer(visit, settings, { group, names, from })
         return 1
       }
       if (list) for (const offer of sortedOffers(found)) show(visit, offer)
@@ -190,6 +186,31 @@ function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[])
       await atomic?.close()
     }
   })
+}
+
+/** The offers that the command has looked for. */
+interface Search {
+  readonly group: string
+  readonly names: readonly string[]
+  readonly from: string | undefined
+}
+
+function explainNoOffer(
+  { lyre, printError }: Visit,
+  settings: FetchSettings,
+  { group, names, from }: Search,
+): void {
+  const refusal = lyre.problems().findLast(({ code }) => code === 'forbidden')
+  if (refusal !== undefined) {
+    printError(`no offer to ${sanitize(group)} can be taken: ${sanitize(refusal.text)}`, [])
+    return
+  }
+
+  const called = names.length === 0 ? '' : ` called ${sanitize(names.join(' or '))}`
+  const flag = settings.from === undefined ? '--peer' : '--from'
+  const by = from === undefined ? '' : ` by ${sanitize(from)} (${flag})`
+  const why = `nothing${called} is offered to ${sanitize(group)}${by}: start lyre share there`
+  printError(`${why}, or wait longer with --wait while it reads large files`)
 }
 
 /** The silent members that may be publishers. Others can be ignored: `lyre watch`, for example, joins every group but offers nothing. */

@@ -65,7 +65,7 @@ function updatesUnit({ app, settings: { name, group }, isInvited }: Installation
   const current = currentOf(app)
   const flags = [
     `${unitWord(`--group=${group}`)} ${name === undefined ? '--name=%H' : unitWord(`--name=${name}`)}`,
-    `--to ${APPS} --overwrite --packages --watch --trial 5m`,
+    `--to ${APPS} --overwrite --packages --watch --trial 5m --installation ${current}`,
     `--then "sh ${current}/trial.sh" --check "sh ${current}/trial.sh"`,
     `--monitor "sh ${current}/monitor.sh"`,
   ]

@@ -1,0 +1,35 @@
+// What the updater of `lyre install` knows about its own installation (`lyre fetch --installation`).
+
+import { hostname } from 'node:os'
+import { basename, dirname, resolve } from 'node:path'
+import { UsageError } from '../../../../src/index.ts'
+import { currentOf, Machine, runCommand } from '../machine/machine.ts'
+import { readSettings } from '../machine/runtime-folder.ts'
+import { merge, type Settings } from '../settings.ts'
+
+/** An application on this machine. `unitOf(app, program)` names the unit of each program. */
+export interface InstalledApp {
+  readonly machine: Machine
+  readonly app: string
+  readonly settings: Settings
+}
+
+/** @param folder the link to the active generation. @throws UsageError if it has no settings. */
+export function openInstalledApp(folder: string): InstalledApp {
+  const path = resolve(folder)
+  const app = basename(dirname(path))
+  const machine = new Machine({
+    root: path.slice(0, -currentOf(app).length),
+    node: process.execPath,
+    lyre: `${path}/lyre`,
+    user: undefined,
+    hostName: hostname(),
+    run: runCommand,
+  })
+
+  const saved = path.endsWith(currentOf(app)) ? readSettings(machine, app) : undefined
+  if (saved !== undefined) return { machine, app, settings: merge(saved) }
+  throw new UsageError(
+    `--installation needs a folder that lyre install has written, such as ${currentOf('app')}`,
+  )
+}
