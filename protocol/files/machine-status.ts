@@ -76,6 +76,8 @@ export interface MachineValue {
   readonly stop?: Stop | undefined
   /** Replay protection: a new version needs a higher `at` than this proof has. */
   readonly floor?: Proof | undefined
+  /** The names of the facts of a version that its updater knows (facts.md). */
+  readonly obeys?: readonly string[] | undefined
 }
 
 /** @param place a number for the folder, as from placeOf(). */
@@ -117,6 +119,7 @@ export function readMachine(value: unknown): MachineValue | undefined {
     answer,
     stop,
     floor,
+    obeys,
   }: Record<string, unknown> = Object(value)
   if (typeof series !== 'string' || !SERIES.test(series) || typeof name !== 'string')
     return undefined
@@ -132,6 +135,7 @@ export function readMachine(value: unknown): MachineValue | undefined {
     answer: readAnswer(answer),
     stop: readStop(stop),
     ...(floor !== undefined && { floor: readProof(floor) }),
+    ...(Array.isArray(obeys) && { obeys: obeys.filter((one) => typeof one === 'string') }),
   }
 }
 

@@ -37,7 +37,11 @@ export async function send(
     if (entry.kind !== 'file' || entry.bytes === 0) pieces.push({ entry })
     if (entry.kind !== 'file') continue
     let leftBytes = entry.bytes
-    for await (const chunk of createReadStream(entry.path, { highWaterMark: CALL_BYTES })) {
+    const chunks =
+      entry.text === undefined
+        ? createReadStream(entry.path, { highWaterMark: CALL_BYTES })
+        : [Buffer.from(entry.text)]
+    for await (const chunk of chunks) {
       pieces.push({ entry, content: chunk.toString('base64') })
       leftBytes -= chunk.length
       bytes += chunk.length

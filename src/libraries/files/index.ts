@@ -57,6 +57,7 @@ export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'
 export type { AsideSummary, MachineState } from '../../../protocol/files/machine-status.ts'
 export type { Stage } from '../../../protocol/files/releases.ts'
 export type { Proof } from '../../../protocol/files/signatures.ts'
+export type { InstallationFacts, VersionFacts } from '../../../protocol/updates/facts.ts'
 export {
   type DeployOptions,
   type Rollout,
@@ -220,9 +221,9 @@ export async function deployBack(
  */
 export async function listVersion(
   folder: string,
-  options: Pick<DeployOptions, 'exclude' | 'signal'> = {},
+  options: Pick<DeployOptions, 'exclude' | 'facts' | 'signal'> = {},
 ): Promise<VersionEntry[]> {
-  refuseUnknownOptions('listVersion()', options, { exclude: true, signal: true })
+  refuseUnknownOptions('listVersion()', options, { exclude: true, facts: true, signal: true })
   if (typeof folder !== 'string' || folder === '')
     throw new UsageError('listVersion() needs the path of a folder')
   return await listContents(createStore(systemHost.disk, sha256), folder, options)

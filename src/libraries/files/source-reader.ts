@@ -1,6 +1,6 @@
 // Reads the files that the user shares, and describes them in a manifest.
 
-import { concatenate, cut, isEqual } from '../../../protocol/base/bytes.ts'
+import { concatenate, cut, isEqual, utf8 } from '../../../protocol/base/bytes.ts'
 import { UNSTABLE } from '../../../protocol/files/debounce.ts'
 import { foldersOf, parentOf, sortOutPlain } from '../../../protocol/files/file-names.ts'
 import {
@@ -192,11 +192,12 @@ export class Sources {
 
   /** Reads and hashes one file. @returns `{ error }` if the disk fails, or undefined if the file changed during the read. */
   async #readFile(
-    { path, bytes, version }: SourceEntry,
+    { path, bytes, version, text }: SourceEntry,
     isKept: boolean,
     report: (read: number) => void,
   ): Promise<Read | { readonly error: unknown } | undefined> {
     const store = this.#store
+    if (text !== undefined) return { hashes: store.hash(utf8(text)), content: utf8(text) }
     const failed = (error: unknown) => ({ error })
     const hashes: Uint8Array[] = []
     let kept: Uint8Array | undefined

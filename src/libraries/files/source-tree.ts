@@ -24,6 +24,8 @@ export interface SourceEntry
   readonly isLinked?: boolean
   /** The target, if the entry is a symlink. */
   readonly target?: string
+  /** The content of a small file that Lyre adds, which is not on the disk. */
+  readonly text?: string
   /** Why the entry cannot be offered. If set, `kind` is `other`. */
   readonly reason?: string
 }

@@ -24,9 +24,10 @@ export class DeployHistory {
   readonly hasNamedMachines: boolean
   /** The data paths that untrusted machines report. */
   readonly claims: readonly { readonly machine: string; readonly paths: readonly string[] }[]
+  /** The machines that have the application. */
+  readonly machines: readonly MachineRecord[]
   readonly #offered: readonly OfferValue[]
   readonly #hub: FilesHub
-  readonly #machines: readonly MachineRecord[]
   /** The machines whose reports are trusted. Empty with an enforced device list, or the publisher would sign unverified claims. */
   readonly #trusted: readonly MachineRecord[]
   /** The machines whose data paths are trusted. This includes those named in `expect`. */
@@ -41,21 +42,21 @@ export class DeployHistory {
     this.name = name
     this.#hub = hub
     this.#offered = offered.map(({ value }) => value)
-    this.#machines = hub.machines
+    this.machines = hub.machines
       .list()
       .filter((one) => one.group === group && one.value.name === name)
-    this.#trusted = enforced === undefined ? this.#machines : []
+    this.#trusted = enforced === undefined ? this.machines : []
     const isTrusted = ({ peer }: MachineRecord): boolean =>
       enforced === undefined || expect.some((one) => isCalled(peer, one, true))
     this.hasNamedMachines = expect.length > 0
-    this.#trustedForData = this.#machines.filter(isTrusted)
-    this.claims = this.#machines.flatMap((one) =>
+    this.#trustedForData = this.machines.filter(isTrusted)
+    this.claims = this.machines.flatMap((one) =>
       isTrusted(one) ? [] : { machine: one.peer.name, paths: one.value.data ?? [] },
     )
     // Vote for a key. Machines with an earlier Lyre only offer and cannot change their series, so they get a full vote and others half.
     const votes = new Map<string, number>()
     for (const { key } of offered) votes.set(key, (votes.get(key) ?? 0) + 1)
-    for (const { offerKey: key } of this.#machines) votes.set(key, (votes.get(key) ?? 0) - 0.5)
+    for (const { offerKey: key } of this.machines) votes.set(key, (votes.get(key) ?? 0) - 0.5)
     const keysByVotes = [...votes]
       .sort(([one, ones], [other, others]) => others - ones || (one < other ? -1 : 1))
       .map(([key]) => key)
@@ -123,7 +124,7 @@ export class DeployHistory {
    */
   previous(): KeptVersion {
     const { isEnforced } = this.#hub.signatures
-    const values = this.#machines.map(({ value }) => (isEnforced ? this.#provenOf(value) : value))
+    const values = this.machines.map(({ value }) => (isEnforced ? this.#provenOf(value) : value))
     const chosen = rollbackOf(values, this.#offered)
     if (chosen !== undefined) {
       const { proof: _, stage: __, ...version } = chosen

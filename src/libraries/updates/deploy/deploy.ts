@@ -26,6 +26,7 @@ import { DeployHistory } from './deploy-history.ts'
 import { Deployment, WAIT_MS } from './deployment.ts'
 import { checkOptions, type DeployOptions, type Rollout } from './options.ts'
 import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
+import { oldUpdaterWarnings } from './version-facts.ts'
 
 const POLL_MS = 100
 
@@ -71,6 +72,9 @@ export async function runDeploy(
     }
     const history = new DeployHistory(hub, group, name, order.expect)
     history.refuseRival()
+    for (const warning of oldUpdaterWarnings(history.machines, order.facts ?? {})) {
+      emitOfferWarning(scope, warning)
+    }
     const paths = dataOf(history, snapshot, (text) => emitOfferWarning(scope, text))
     const version = snapshot?.version ?? history.previous()
     const release = {

@@ -5,6 +5,7 @@ import { TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
 import type { AsideSummary, MachineState } from '../../../../protocol/files/machine-status.ts'
 import { PROBATION_MS_MAX, type Stage, TURN_MAX } from '../../../../protocol/files/releases.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import type { VersionFacts } from '../../../../protocol/updates/facts.ts'
 import type { ReadProgress } from '../../files/source-reader.ts'
 import {
   checkInteger,
@@ -50,6 +51,8 @@ export interface DeployOptions extends RolloutOptions {
    * with the option `packages` of updates().
    */
   readonly packages?: boolean | undefined
+  /** What the version tells the updaters, in its file `.lyre-facts.json`. Default: nothing. */
+  readonly facts?: VersionFacts | undefined
   /** Called while the files are read. */
   readonly onProgress?: ((progress: ReadProgress) => void) | undefined
 }
@@ -72,6 +75,7 @@ export const DEPLOY_OPTIONS: OptionNames<DeployOptions> = {
   data: true,
   notData: true,
   packages: true,
+  facts: true,
   onProgress: true,
 }
 

@@ -10,6 +10,7 @@ import { type Listing, SourceTree } from '../../files/source-tree.ts'
 import { UsageError } from '../../kit.ts'
 import type { DeployOptions } from './options.ts'
 import { isAboutPackages, withPackages } from './packages.ts'
+import { withFacts } from './version-facts.ts'
 
 /** How much of the files is cached in memory, so that a rebuild during the rollout does no harm. The rest is reread and verified. */
 const KEPT_BYTES_MAX = 268_435_456
@@ -39,7 +40,8 @@ export async function takeSnapshot(
   const tree = new SourceTree(store, [folder], exclude)
   const scan = async (): Promise<Listing> => {
     const own = await tree.list(signal)
-    return packages ? await withPackages(store, own, options) : own
+    const all = packages ? await withPackages(store, own, options) : own
+    return withFacts(all, store.nameOf(folder), options.facts)
   }
   const [name, listing] = [store.nameOf(folder), await scan()]
   if (listing.get(name)?.kind === 'file') {

@@ -7,6 +7,7 @@ import { UsageError } from '../../kit.ts'
 import type { DeployOptions } from './options.ts'
 import { withPackages } from './packages.ts'
 import { refuseIncomplete } from './snapshot.ts'
+import { withFacts } from './version-facts.ts'
 
 /** A file, folder or link of a version. */
 export type VersionEntry = {
@@ -17,6 +18,8 @@ export type VersionEntry = {
       readonly kind: 'file'
       /** Where it is on this machine. */
       readonly path: string
+      /** The content of the file that the option `facts` adds. Its `path` is empty. */
+      readonly text?: string
       readonly bytes: number
       readonly mode: number
       /** In milliseconds since 1970. */
@@ -30,16 +33,17 @@ export type VersionEntry = {
 export async function listContents(
   store: FileStore,
   folder: string,
-  options: Pick<DeployOptions, 'exclude' | 'signal'>,
+  options: Pick<DeployOptions, 'exclude' | 'facts' | 'signal'>,
 ): Promise<VersionEntry[]> {
   const top = store.nameOf(folder)
   const entries = [...(await listInstalled(store, folder, options)).values()]
   return entries
     .filter(({ name }) => name !== top)
     .sort((one, other) => (one.name < other.name ? -1 : 1))
-    .map(({ kind, path, bytes, mode, modifiedAt, target = '', ...entry }) => {
+    .map(({ kind, path, bytes, mode, modifiedAt, text, target = '', ...entry }) => {
       const name = entry.name.slice(top.length + 1)
-      if (kind === 'file') return { name, kind, path, bytes, mode, modifiedAt }
+      if (kind === 'file')
+        return { name, kind, path, bytes, mode, modifiedAt, ...(text && { text }) }
       return kind === 'link'
         ? { name, kind, target, modifiedAt }
         : { name, kind: 'folder', mode, modifiedAt }
@@ -54,13 +58,14 @@ export async function listContents(
 export async function listInstalled(
   store: FileStore,
   folder: string,
-  { exclude, signal }: Pick<DeployOptions, 'exclude' | 'signal'>,
+  { exclude, facts, signal }: Pick<DeployOptions, 'exclude' | 'facts' | 'signal'>,
 ): Promise<Listing> {
   const own = await new SourceTree(store, [folder], exclude).list(signal)
   if (own.get(store.nameOf(folder))?.kind === 'file') {
     throw new UsageError(`${folder} is a file: name the folder that it is in`)
   }
-  const entries = [...(await withPackages(store, own, { folder, exclude, signal })).values()]
+  const packed = await withPackages(store, own, { folder, exclude, signal })
+  const entries = [...withFacts(packed, store.nameOf(folder), facts).values()]
   const all = (kind: SourceEntry['kind']): SourceEntry[] =>
     entries.filter((entry) => entry.kind === kind)
   const links = all('link').map((link) => ({ target: '', ...link }))

@@ -17,6 +17,7 @@ import {
   readMachine,
   type Stop,
 } from '../../../../protocol/files/machine-status.ts'
+import { KNOWN_FACTS } from '../../../../protocol/updates/facts.ts'
 import { isUnauthorized } from '../../../../protocol/updates/update-choice.ts'
 import { idOf, type UpdateState, type Version } from '../../../../protocol/updates/update-state.ts'
 import type { FileStore } from '../../files/file-store.ts'
@@ -125,6 +126,7 @@ export class MachineAnnouncer {
       offered: keptOf(state.offered),
       data: state.data,
       floor: hub.signatures.floorOf(state.name, 'update', state.proofs),
+      obeys: KNOWN_FACTS,
     })
     const announced = { key: machineKey(this.#place, group), text: JSON.stringify(value) }
     if (announced.text === this.#announced?.text) return

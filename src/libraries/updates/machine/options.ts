@@ -1,6 +1,7 @@
 // The options of updates(), and the arguments of its callbacks.
 
 import type { OfferId } from '../../../../protocol/files/files.ts'
+import type { InstallationFacts } from '../../../../protocol/updates/facts.ts'
 import type { FetchProgress } from '../../files/fetch.ts'
 import type { FetchOptions, Offer } from '../../files/offer.ts'
 import type { OptionNames } from '../../kit.ts'
@@ -30,6 +31,8 @@ export interface UpdateOptions extends Pick<FetchOptions, 'to' | 'overwrite' | '
    * Default: false.
    */
   readonly packages?: boolean | readonly string[] | undefined
+  /** What this machine tells each deploy about the installation of one application. */
+  readonly installation?: InstallationFacts | undefined
   /** Called at each step. Without it, a failure is the `warning` `offer-failed`. */
   readonly onUpdate?: ((update: Update) => void) | undefined
   readonly onProgress?: ((progress: FetchProgress, offer: Offer) => void) | undefined
@@ -46,6 +49,7 @@ export const UPDATE_OPTIONS: OptionNames<UpdateOptions> = {
   check: true,
   probationMs: true,
   packages: true,
+  installation: true,
   onUpdate: true,
   onProgress: true,
 }

@@ -10,6 +10,7 @@ import {
 import { placeOf } from '../../../../protocol/files/fleet.ts'
 import { packagesKey } from '../../../../protocol/files/machine-status.ts'
 import { PROBATION_MS_MAX } from '../../../../protocol/files/releases.ts'
+import { installationKey, readInstallation } from '../../../../protocol/updates/facts.ts'
 import type { UpdateState } from '../../../../protocol/updates/update-state.ts'
 import { type FilesHub, filesOf } from '../../files/hub.ts'
 import { checkBytesMax, internalsOf, type Offer } from '../../files/offer.ts'
@@ -79,6 +80,7 @@ export class Updates {
     const to = tools.store.disk.path.resolve(options.to)
     this.#options = { ...copyOptions(options, UPDATE_OPTIONS), to }
     this.#askForPackages()
+    this.#announceInstallation()
     this.#begin()
     this.#scope.on(lyre, 'start', () => this.#begin())
     this.#scope.on(lyre, 'stop', () => this.#end())
@@ -129,6 +131,15 @@ export class Updates {
     if (!packages) return
     const key = packagesKey(placeOf(`${to} ${packages}`), group)
     lyre.set(key, packages, { group })
+    this.#scope.own(() => lyre.set(key, undefined))
+  }
+
+  #announceInstallation(): void {
+    const { lyre } = this.#hub
+    const facts = readInstallation(this.#options.installation)
+    if (facts === undefined) return
+    const key = installationKey(placeOf(`${this.#options.to} ${facts.name}`), this.#group)
+    lyre.set(key, { ...facts }, { group: this.#group })
     this.#scope.own(() => lyre.set(key, undefined))
   }
 
@@ -402,6 +413,9 @@ function check(lyre: Lyre, options: UpdateOptions | undefined): void {
   }
   checkBytesMax(options?.bytesMax)
   if (!Array.isArray(options?.packages)) checkType('packages', options?.packages, 'boolean')
+  if (options?.installation !== undefined && !readInstallation(options.installation)) {
+    throw new UsageError('installation needs the name of the application')
+  }
   checkNumber('trialMs', trialMs, { min: 1, max: TRIAL_MS_MAX })
   checkNumber('probationMs', probationMs, { min: 0, max: PROBATION_MS_MAX })
   if ((trial ?? check) !== undefined && !lyre.isSealed) {

@@ -1,0 +1,96 @@
+// The facts that travel in a file inside a version, and those that an installed machine announces.
+// Spec: facts.md.
+
+import { fromUtf8 } from '../base/bytes.ts'
+import { JSON_BYTES_MAX, jsonExcess, measureJson } from '../base/json-size.ts'
+import { machineKey } from '../files/machine-status.ts'
+
+/** The name of the file in the top folder of a version. */
+export const FACTS_FILE = '.lyre-facts.json'
+const INSTALLATION_KEY = /^lyre\/files\/installation-[\da-f]{8}\/(.+)$/s
+
+/** What a version tells the updaters. It must hold no secret. */
+export interface VersionFacts {
+  /** The paths that belong to the machine, as in a .gitignore in the folder. */
+  readonly exclude?: readonly string[] | undefined
+}
+
+/** What a machine tells each deploy about its installation. It must hold no secret. */
+export interface InstallationFacts {
+  /** The name of the application. */
+  readonly name: string
+  /** The paths that belong to the machine, as in a .gitignore in the folder. */
+  readonly exclude?: readonly string[] | undefined
+}
+
+/** For each fact, a test of its grammar. */
+type Grammar<Facts> = Readonly<Record<keyof Facts, (value: unknown) => boolean>>
+
+const VERSION_GRAMMAR: Grammar<VersionFacts> = {
+  exclude: isStringList,
+}
+
+const INSTALLATION_GRAMMAR: Grammar<InstallationFacts> = {
+  name: (value) => typeof value === 'string',
+  exclude: isStringList,
+}
+
+/** The names of the facts of a version that this Lyre knows. */
+export const KNOWN_FACTS = Object.keys(VERSION_GRAMMAR).sort() as readonly (keyof VersionFacts)[]
+
+/** The names of the facts that say something (facts.md 1.1). */
+export function statedFacts(facts: VersionFacts): (keyof VersionFacts)[] {
+  return KNOWN_FACTS.filter(
+    (name) => !['[]', '{}', 'false'].includes(JSON.stringify(facts[name] ?? false)),
+  )
+}
+
+/** The text of the file. @returns undefined if there are no facts. */
+export function encodeFacts(facts: VersionFacts): string | undefined {
+  const fields = statedFacts(facts).map((name) => [name, facts[name]])
+  return fields.length === 0 ? undefined : `${JSON.stringify(Object.fromEntries(fields))}\n`
+}
+
+/** Reads the file, and ignores what it does not understand (facts.md 1.3). */
+export function decodeFacts(file: Uint8Array): VersionFacts {
+  if (jsonExcess(measureJson(file), JSON_BYTES_MAX) !== undefined) return {}
+  try {
+    return readFacts(JSON.parse(fromUtf8(file)))
+  } catch {
+    return {}
+  }
+}
+
+/** The fields of a value that are facts of a version. */
+export function readFacts(value: unknown): VersionFacts {
+  return validFields<VersionFacts>(value, VERSION_GRAMMAR)
+}
+
+/** The key of the live value of an installation. @param place as for machineKey(). */
+export function installationKey(place: number, group: string): string {
+  return machineKey(place, group).replace('machine', 'installation')
+}
+
+/** The group in the key of an installation, or undefined for any other key. */
+export function groupOfInstallation(key: string): string | undefined {
+  return INSTALLATION_KEY.exec(key)?.[1]
+}
+
+/** Reads the live value. @returns undefined if it is invalid (facts.md 2.1). */
+export function readInstallation(value: unknown): InstallationFacts | undefined {
+  const { name, ...others } = validFields<InstallationFacts>(value, INSTALLATION_GRAMMAR)
+  return name === undefined ? undefined : { name, ...others }
+}
+
+function validFields<Facts>(value: unknown, grammar: Grammar<Facts>): Partial<Facts> {
+  const fields: Facts = Object(value)
+  const valid: Partial<Facts> = {}
+  for (const name of Object.keys(grammar) as (keyof Facts)[]) {
+    if (grammar[name](fields[name])) valid[name] = fields[name]
+  }
+  return valid
+}
+
+function isStringList(value: unknown): boolean {
+  return Array.isArray(value) && value.every((one) => typeof one === 'string')
+}

@@ -1,0 +1,37 @@
+/** The file of facts in a version, and the live value of an installation. */
+
+import t from 'tap'
+import { utf8 } from '../../../protocol/base/bytes.ts'
+import { machineKey, readMachine } from '../../../protocol/files/machine-status.ts'
+import {
+  decodeFacts,
+  encodeFacts,
+  groupOfInstallation,
+  installationKey,
+  readInstallation,
+} from '../../../protocol/updates/facts.ts'
+
+t.test('only a version with facts has the file (facts.md 1.1, facts.md 1.2)', async (t) => {
+  t.equal(encodeFacts({}), undefined)
+  t.equal(encodeFacts({ exclude: [] }), undefined)
+  t.equal(encodeFacts({ exclude: ['.env'] }), '{"exclude":[".env"]}\n')
+})
+
+t.test('a reader ignores what it does not understand (facts.md 1.3)', async (t) => {
+  t.strictSame(decodeFacts(utf8('{"exclude":[".env"],"later":1}')), { exclude: ['.env'] })
+  for (const text of ['', 'null', '[]', '{"exclude":[1]}', '['.repeat(5_000)]) {
+    t.strictSame(decodeFacts(utf8(text)), {})
+  }
+})
+
+t.test('a machine lists the facts that it obeys', async (t) => {
+  const value = { series: '0'.repeat(32), name: 'app', obeys: ['exclude', 1] }
+  t.same(readMachine(value)?.obeys, ['exclude'])
+})
+
+t.test('an installation has a key of its own, and needs a name (facts.md 2.1)', async (t) => {
+  t.equal(groupOfInstallation(installationKey(1, 'G')), 'G')
+  t.equal(groupOfInstallation(machineKey(1, 'G')), undefined)
+  t.equal(readInstallation({ exclude: [] }), undefined)
+  t.strictSame(readInstallation({ name: 'app', exclude: '.env', later: 1 }), { name: 'app' })
+})

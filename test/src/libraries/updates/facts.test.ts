@@ -1,0 +1,34 @@
+/** Facts on their way between a laptop and the machines. */
+
+import t from 'tap'
+import type { Lyre } from '../../../../src/index.ts'
+import { installationsOf } from '../../../../src/libraries/updates/deploy/installations.ts'
+import { oldUpdaterWarnings } from '../../../../src/libraries/updates/deploy/version-facts.ts'
+import { createSite } from '../../../support/deploy.ts'
+
+t.test('a version has the facts of its deploy, and never those of its folder', async (t) => {
+  const site = await createSite(['a'])
+  await site.deploy('one', { facts: { exclude: ['.env'] } })
+  t.equal(site.read('a', '.lyre-facts.json'), '{"exclude":[".env"]}\n')
+  await site.deploy({ main: 'two', '.lyre-facts.json': '{}' })
+  t.same([site.read('a'), site.read('a', '.lyre-facts.json')], ['two', undefined])
+  t.match(await site.deploy('three', { facts: { exlude: [] } }), { message: /exlude is unknown/ })
+})
+
+t.test('a machine announces its installation before it has a version', async (t) => {
+  const site = await createSite(['a'])
+  await site.on('b', { installation: { name: 'app', exclude: ['.env'] } })
+  await site.simulation.run(5_000)
+  const [watcher] = Object.values<Lyre>(site.nodes)
+  t.match(installationsOf(watcher, 'G', 'app'), [{ peer: { name: 'b' }, exclude: ['.env'] }])
+  t.same(installationsOf(watcher, 'G', 'other'), [])
+})
+
+t.test('a deploy names the updaters that would ignore a fact (facts.md 1.4)', async (t) => {
+  const machines = [
+    { peer: { name: 'old' }, value: {} },
+    { peer: { name: 'new' }, value: { obeys: ['exclude'] } },
+  ] as never
+  t.match(oldUpdaterWarnings(machines, { exclude: ['.env'] }), [/updater of old is too old/])
+  t.same(oldUpdaterWarnings(machines, {}), [])
+})
