@@ -9,8 +9,9 @@ import {
   withJson,
   withNetwork,
 } from '../../shared/flags.ts'
-import { repeated, type Subcommand } from '../../shared/subcommand.ts'
+import { commaSeparated, repeated, type Subcommand, withChoice } from '../../shared/subcommand.ts'
 import { type DescriptionSettings, withDescription } from '../devices/flags.ts'
+import { parseCapability } from './capabilities.ts'
 import {
   DEFAULT_GROUP,
   type Program,
@@ -29,6 +30,9 @@ export interface InstallFlags extends Omit<NodeSettings, 'group'>, DescriptionSe
   readonly program?: readonly (readonly Program[])[]
   readonly env?: readonly Variable[]
   readonly exclude?: readonly string[]
+  readonly capability?: readonly (readonly string[])[]
+  readonly root?: true
+  readonly withoutRoot?: true
   readonly group?: string
   readonly as?: string
   readonly replace?: true
@@ -61,6 +65,13 @@ export function withInstallFlags(subcommand: Subcommand): void {
       repeated(parseVariable),
     )
     .option('--exclude <pattern>', 'leave out what matches, as in .gitignore', listed)
+    .option(
+      '--capability <names>',
+      'capabilities of Linux for the programs, such as CAP_NET_RAW; none removes them',
+      commaSeparated(parseCapability),
+    )
+    .option('--root', 'run the programs as root, as pigpio needs')
+    .option('--without-root', 'run them as their own user again')
     .option('--group <group>', `the group for lyre deploy (default ${DEFAULT_GROUP})`, parseName)
     .option(
       '--as <name>',
@@ -82,5 +93,6 @@ export function withInstallFlags(subcommand: Subcommand): void {
       'how long a machine that has started may take to be ok (default 60s)',
       parseTimeoutMs,
     )
+  withChoice(subcommand, ['root'], ['withoutRoot'])
   withNetwork(withJson(subcommand))
 }

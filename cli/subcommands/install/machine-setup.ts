@@ -160,7 +160,16 @@ function changesOf(flags: InstallFlags): Changes {
     flags[key] ? [[TEXT_OPTIONS[key].variable, String(Number(flags[key]))]] : [],
   )
   const variables = [...passedOn, ...env]
-  return { name: as, group, main, exclude, programs: program?.flat(), variables }
+  return {
+    name: as,
+    group,
+    main,
+    exclude,
+    programs: program?.flat(),
+    capabilities: flags.capability?.flat(),
+    isRoot: flags.withoutRoot ? false : flags.root,
+    variables,
+  }
 }
 
 function filesOf(settings: Settings): string[] {
@@ -219,6 +228,8 @@ function describe(app: string, settings: Settings, { node, units }: Findings): s
     byHand && `take over ${byHand}, and save the old files in ${INSTALLATIONS}/${app}/replaced`,
     gone && `remove ${gone}`,
     variables.length === 0 ? '' : `set ${variables.map(([name]) => name).join(', ')}`,
+    settings.isRoot ? 'run the programs as root' : '',
+    settings.capabilities?.length ? `allow ${settings.capabilities.join(', ')}` : '',
     ...programs.map((one) => `run ${commandOf(one, settings).join(' ')} as ${unitOf(app, one)}`),
     `fetch updates for the group ${group} with ${updatesUnitOf(app)}`,
   ].filter((line) => line !== '')

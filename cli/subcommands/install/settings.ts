@@ -21,6 +21,10 @@ export interface Settings {
   readonly variables: readonly Variable[]
   /** Patterns as in .gitignore. */
   readonly exclude: readonly string[]
+  /** Further capabilities of Linux for the programs, such as `CAP_NET_RAW`. */
+  readonly capabilities?: readonly string[] | undefined
+  /** Whether the programs run as root. */
+  readonly isRoot?: boolean | undefined
 }
 
 export type Variable = readonly [name: string, value: string]
@@ -42,6 +46,8 @@ export function merge(...layers: readonly Changes[]): Settings {
   const variables = new Map(layers.flatMap((layer) => layer.variables ?? []))
   return {
     name: last('name'),
+    capabilities: last('capabilities'),
+    isRoot: last('isRoot'),
     group: last('group') ?? DEFAULT_GROUP,
     main: last('main') ?? [],
     programs: [

@@ -4,6 +4,8 @@ import { existsSync, lstatSync } from 'node:fs'
 import { TEXT_OPTIONS, type TextOption } from '../../../../src/node/flag-options.ts'
 import { type Changes, type Program, splitWords, type Variable } from '../settings.ts'
 import { APPS, ENABLED, INSTALLATIONS, type Machine, UNITS } from './machine.ts'
+import { hasPrivateState } from './private-state.ts'
+import { hasUser } from './program-user.ts'
 import { GENERATED_HEADER, updatesUnitOf } from './systemd-units.ts'
 
 /** A unit with a name that the application uses. */
@@ -16,7 +18,7 @@ export interface FoundUnit {
 }
 
 /** Matches the settings that the generated units define themselves. */
-const REPLACED = /^(ExecStart|Type|Restart|RestartSec|KillMode|RuntimeDirectory)=/
+const REPLACED = /^(ExecStart|Type|Restart|RestartSec|KillMode|DynamicUser|RuntimeDirectory)=/
 const NETWORK_FLAGS: readonly TextOption[] = Object.values(TEXT_OPTIONS).filter(
   ({ option }) => !['name', 'state', 'remember', 'networkKey', 'deviceKey'].includes(option),
 )
@@ -53,7 +55,7 @@ export function refuseForeign(machine: Machine, app: string, found: readonly Fou
   const packaged = ['/usr/lib', '/lib'].flatMap((top) =>
     ['', '@'].map((sign) => `${top}/systemd/system/${app}${sign}.service`),
   )
-  const isStateOurs = found.length > 0 || has(`/var/lib/private/${app}`)
+  const isStateOurs = found.length > 0 || hasUser(machine, app) || hasPrivateState(machine, app)
   const [taken] = [
     ...found.filter(({ author }) => author === 'other').map(({ name }) => `${UNITS}/${name}`),
     ...packaged.filter(has),

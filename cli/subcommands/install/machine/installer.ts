@@ -32,6 +32,8 @@ import {
   runCommand,
   UNITS,
 } from './machine.ts'
+import { hasPrivateState, movePrivateState } from './private-state.ts'
+import { addUser } from './program-user.ts'
 import { clearDates, type Piece, writePieces } from './received-files.ts'
 import { needsCopyOfNode, readSettings, variablesOf, writeGeneration } from './runtime-folder.ts'
 import { Services } from './service-monitor.ts'
@@ -131,6 +133,7 @@ export class Installer {
       }
       const isBooted = await this.#isBooted()
       await shareKeys(machine)
+      await addUser(machine, app)
       await machine.run('sync', '--file-system', machine.at(KEYS))
       const isInvited = machine.read(INVITATION) !== undefined
       const installation = { app, settings, isInvited, groups: [...machine.groups().keys()] }
@@ -148,7 +151,7 @@ export class Installer {
         clearDates(folder)
         const version = await installVersion(folder, options)
         warnings.push(...version.warnings, ...describePutAside(version.putAside))
-        await this.#switchTo(units, settings, isBooted)
+        await this.#switchTo(units, isBooted)
       } catch (error) {
         if (isBooted) await machine.attempt('systemctl', 'start', updatesUnitOf(app))
         throw error
@@ -205,11 +208,7 @@ export class Installer {
     return `${this.#installFolder}/${this.#id}.incoming`
   }
 
-  async #switchTo(
-    units: ReadonlyMap<string, string>,
-    settings: Settings,
-    isBooted: boolean,
-  ): Promise<void> {
+  async #switchTo(units: ReadonlyMap<string, string>, isBooted: boolean): Promise<void> {
     const [machine, app] = [this.#machine, this.#app]
     const found = findUnits(machine, app)
     const write = async ([name, text]: readonly [string, string]): Promise<void> => {
@@ -222,7 +221,10 @@ export class Installer {
     const isInUse = ([name]: readonly [string, string]): boolean =>
       running.includes(name) || found.some((unit) => unit.name === name && unit.author === 'hand')
     for (const unit of units) if (!isInUse(unit)) await write(unit)
-    await this.#unlinkState(settings)
+    if (hasPrivateState(machine, app)) {
+      for (const { name } of isBooted ? found : []) await machine.attempt('systemctl', 'stop', name)
+      await movePrivateState(machine, app)
+    }
     await machine.link(currentOf(app), this.#id)
     for (const unit of units) if (isInUse(unit)) await write(unit)
     await this.#removeUnits(
@@ -240,22 +242,6 @@ export class Installer {
         await machine.attempt('systemctl', 'stop', unit.name)
       await machine.remove(`${UNITS}/${unit.name}`)
     }
-  }
-
-  /**
-   * Removes /var/lib/APP if it has the wrong form, on which systemd would fail. For a single program, systemd expects a symlink into
-   * /var/lib/private, where the state is stored. For named programs, it expects a folder of such links.
-   */
-  async #unlinkState({ programs }: Settings): Promise<void> {
-    const machine = this.#machine
-    const path = `/var/lib/${this.#app}`
-    const status = lstatSync(machine.at(path), { throwIfNoEntry: false })
-    const isSingle = programs.some(({ name }) => name === '')
-    if (status === undefined || status.isSymbolicLink() === isSingle) return
-    const links = isSingle ? machine.list(path).map((name) => `${path}/${name}`) : [path]
-    const targets = await Promise.all(links.map((link) => machine.targetOf(link)))
-    if (targets.every((target) => target?.includes(`private/${this.#app}`)))
-      await machine.remove(path)
   }
 
   /** Points the command `lyre` to the copy of an application, or removes it. @returns warnings. */

@@ -2,6 +2,7 @@
 
 import { commandOf, type Program, type Settings, type Variable } from '../settings.ts'
 import { APPS, currentOf, INVITATION, KEY_GROUP, NETWORK_KEY } from './machine.ts'
+import { privilegeLines } from './program-user.ts'
 
 /** The inputs for generating the units and scripts. */
 export interface Installation {
@@ -16,8 +17,6 @@ export interface Installation {
 export const GENERATED_HEADER =
   '# Written by lyre install, which replaces this file. Add settings with systemctl edit.'
 export const MAIN = 'lyre/dist/src/cli/main.js'
-const HARDWARE_GROUPS = ['gpio', 'i2c', 'spi', 'dialout', 'video', 'audio']
-const USER_LENGTH_MAX = 31
 
 export function unitOf(app: string, { name }: Program): string {
   return name === '' ? `${app}.service` : `${app}@${name}.service`
@@ -50,13 +49,10 @@ function programUnit({ app, settings, groups }: Installation, program: Program):
     `ExecStartPre=+/bin/sh ${currentOf(app)}/data.sh`,
     `ExecStart=${currentOf(app)}/node --max-semi-space-size=2 ${words.join(' ')}`,
     `WorkingDirectory=${APPS}/${app}`,
-    'DynamicUser=yes',
-    '# By default, the user is named after the unit, and a group such as src or video may have that name.',
-    `User=${`lyre-${app.replaceAll('.', '_')}`.slice(0, USER_LENGTH_MAX)}`,
-    `SupplementaryGroups=${[KEY_GROUP, ...HARDWARE_GROUPS.filter((one) => groups.includes(one))].join(' ')}`,
+    ...privilegeLines(app, settings, groups),
     `RuntimeDirectory=lyre-${state.replace('/', '@')}`,
-    `ReadWritePaths=${APPS}`,
     `StateDirectory=${state}`,
+    'StateDirectoryMode=0750',
     `Environment=LYRE_STATE=/var/lib/${state} HOME=/var/lib/${state}`,
   ])
 }
@@ -164,7 +160,7 @@ exit $code
 `
 }
 
-/** A script that chowns only the `lyre deploy --data` paths to the programs' dynamic user, who is unknown until a program starts. */
+/** A script that gives the data paths to the user of the program that starts. */
 export function dataScript(app: string): string {
   return `home=$(readlink ${APPS}/${app})
 data=${APPS}/\${home%%/*}/data

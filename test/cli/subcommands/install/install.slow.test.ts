@@ -139,7 +139,7 @@ t.test('two commands give sealed machines that take updates', NEEDS_MOUNTS, asyn
   })
   t.match(await lyre('install second --app app --remove'), { code: 0 })
   t.same(fs.readdirSync(`${second}/etc/systemd/system`), ['multi-user.target.wants'])
-  t.ok(fs.existsSync(`${second}/var/lib/private/app/lyre-identity.json`), 'the state stays')
+  t.ok(fs.existsSync(`${second}/var/lib/app/lyre-identity.json`), 'the state stays')
   t.match(await lyre('install second --app app'), { code: 1, errors: /add --group FLEET/ })
 })
 

@@ -224,13 +224,8 @@ t.test(
     const { root, machine, put, install } = begin(t, 'app')
     put('/var/lib/private/app/data', 'kept')
     fs.symlinkSync('private/app', `${root}/var/lib/app`)
-    await install()
-    t.same(machine.list('/var/lib'), ['app', 'private'])
     await install(named('door'))
-    t.same(
-      [machine.list('/var/lib'), machine.read('/var/lib/private/app/data')],
-      [['private'], 'kept'],
-    )
+    t.same([machine.list('/var/lib/private'), machine.read('/var/lib/app/data')], [[], 'kept'])
   },
 )
 
@@ -273,4 +268,20 @@ t.test('a machine of 54404f15 keeps its settings, state and data', NEEDS_PROC, a
   t.equal(machine.read('/opt/lyre/shop/.env'), 'TOKEN=machine\n')
   t.same(machine.list('/opt/lyre/shop/orders'), ['first', 'second'])
   t.equal(machine.read('/var/lib/shop/door/starts'), 'one\ntwo\n')
+})
+
+t.test('the units of 54404f15 stay until their state has moved', NEEDS_PROC, async (t) => {
+  for (let count = 0, isDone = false; !isDone; count++) {
+    const { root, machine, install } = begin(t, 'shop')
+    unpackSample('installed-machine.ndjson', root)
+    machine.leftCount = count
+    await install().catch((error) => t.match(error.message, 'power'))
+    machine.leftCount = Number.POSITIVE_INFINITY
+    isDone = !machine.read(`${UNITS}/shop@door.service`)?.includes('DynamicUser')
+    if (!isDone) await install()
+    t.same(
+      [machine.list('/var/lib/private'), machine.read('/var/lib/shop/door/starts')],
+      [[], 'one\ntwo\n'],
+    )
+  }
 })
