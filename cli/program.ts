@@ -160,6 +160,14 @@ const SUBCOMMANDS_BY_HEADING: Readonly<Record<string, Readonly<Record<string, Su
         what: 'find out why nodes do not see each other',
         load: () => import('./subcommands/doctor/doctor.ts'),
       },
+      output: {
+        what: 'show what installed programs print',
+        load: () => import('./subcommands/programs/output.ts'),
+      },
+      restart: {
+        what: 'restart an installed program',
+        load: () => import('./subcommands/programs/restart.ts'),
+      },
       log: {
         what: 'collect, save and search the logs of all nodes',
         load: () => import('./subcommands/log/log.ts'),

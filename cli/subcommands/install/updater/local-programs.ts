@@ -1,0 +1,27 @@
+// Reads and restarts the programs of an installation through systemd.
+
+import { Services } from '../machine/service-monitor.ts'
+import { unitOf } from '../machine/systemd-units.ts'
+import type { InstalledApp } from './installed-app.ts'
+import { readJournal } from './journal.ts'
+import type { LocalPrograms } from './program-server.ts'
+
+export function localProgramsOf(
+  { machine, app, settings }: InstalledApp,
+  isOnTrial: () => boolean,
+): LocalPrograms {
+  const bootId = machine.read('/proc/sys/kernel/random/boot_id')?.replaceAll(/\W/g, '') ?? 'unknown'
+  return {
+    app,
+    names: settings.programs.map(({ name }) => name),
+    isOnTrial,
+    read: (name, range, signal) =>
+      readJournal({ ...range, unit: unitOf(app, { name }), bootId }, signal),
+    async restart(name) {
+      const services = new Services(machine, [unitOf(app, { name })])
+      await services.restart()
+      await services.settle()
+      await services.check()
+    },
+  }
+}
