@@ -34,6 +34,8 @@ export class AtomicUpdates {
   readonly #fetching = new Set<Offer>()
   /** The offers whose last version has failed. */
   readonly #failed = new Set<string>()
+  /** The ids of the versions that are being tried or rolled back. */
+  readonly #onTrial = new Set<string>()
 
   /** @throws UsageError if --then or --check is given in a network that is not sealed. */
   constructor(visit: Visit, fetches: Fetches, options: AtomicOptions) {
@@ -61,10 +63,18 @@ export class AtomicUpdates {
       check: running('--check', check),
       probationMs: probation,
       packages: settings.packages && (names.length === 0 || names),
-      onUpdate: (update) => this.#show(update),
+      onUpdate: (update) => {
+        if (update.state === 'trying' || update.state === 'returning') this.#onTrial.add(update.id)
+        else this.#onTrial.delete(update.id)
+        this.#show(update)
+      },
       onProgress: (progress, offer) => fetches.advance(offer, progress),
     })
     visit.signal.addEventListener('abort', () => void this.#updates.close())
+  }
+
+  get isOnTrial(): boolean {
+    return this.#onTrial.size > 0
   }
 
   /** @returns whether the last version of each offer has succeeded. */

@@ -25,6 +25,8 @@ import { defaultName } from '../../shared/user-identity.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { formatSize } from '../../terminal/transfer-progress.ts'
 import { openInstalledApp } from '../install/updater/installed-app.ts'
+import { localProgramsOf } from '../install/updater/local-programs.ts'
+import { servePrograms } from '../install/updater/program-server.ts'
 import { parseSize } from '../log/settings.ts'
 import { AtomicUpdates } from './atomic-updates.ts'
 import { Fetches, type FetchSettings } from './fetch-progress.ts'
@@ -143,6 +145,7 @@ function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[])
     const atomic = isAtomic
       ? new AtomicUpdates(visit, fetches, { settings, group, names, accept, variables })
       : undefined
+    if (installed && atomic) servePrograms(lyre, localProgramsOf(installed, atomic))
     const work = atomic ?? fetches
     offers(lyre, group, (offer) => {
       if (!accept(offer)) return

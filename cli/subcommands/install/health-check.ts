@@ -73,7 +73,7 @@ export async function awaitHealth(
     // Without a cause it is no fault, because a program may start its node only now and then.
     if (lacksProgram() && causes.length === 0) {
       warnings.push(
-        'a program runs, but this computer does not find its node: see in journalctl whether it hangs before startLyre()',
+        `a program runs, but this computer does not find its node: see with lyre output ${name} whether it hangs before startLyre()`,
       )
     }
     return { faults, warnings }

@@ -8,13 +8,13 @@ import type { LocalPrograms } from './program-server.ts'
 
 export function localProgramsOf(
   { machine, app, settings }: InstalledApp,
-  isOnTrial: () => boolean,
+  updates: { readonly isOnTrial: boolean },
 ): LocalPrograms {
   const bootId = machine.read('/proc/sys/kernel/random/boot_id')?.replaceAll(/\W/g, '') ?? 'unknown'
   return {
     app,
     names: settings.programs.map(({ name }) => name),
-    isOnTrial,
+    isOnTrial: () => updates.isOnTrial,
     read: (name, range, signal) =>
       readJournal({ ...range, unit: unitOf(app, { name }), bootId }, signal),
     async restart(name) {
