@@ -4,6 +4,12 @@
 import { fromUtf8 } from '../base/bytes.ts'
 import { JSON_BYTES_MAX, jsonExcess, measureJson } from '../base/json-size.ts'
 import { machineKey } from '../files/machine-status.ts'
+import {
+  isNativePackage,
+  isPlatform,
+  type NativePackage,
+  type Platform,
+} from './native-packages.ts'
 
 /** The name of the file in the top folder of a version. */
 export const FACTS_FILE = '.lyre-facts.json'
@@ -13,6 +19,10 @@ const INSTALLATION_KEY = /^lyre\/files\/installation-[\da-f]{8}\/(.+)$/s
 export interface VersionFacts {
   /** The paths that belong to the machine, as in a .gitignore in the folder. */
   readonly exclude?: readonly string[] | undefined
+  /** The packages for which a machine uses its own build. */
+  readonly native?: readonly NativePackage[] | undefined
+  /** The folders of the packages with addons that the program can do without. */
+  readonly optionalAddons?: readonly string[] | undefined
 }
 
 /** What a machine tells each deploy about its installation. It must hold no secret. */
@@ -21,6 +31,10 @@ export interface InstallationFacts {
   readonly name: string
   /** The paths that belong to the machine, as in a .gitignore in the folder. */
   readonly exclude?: readonly string[] | undefined
+  /** What the addons of the programs have to be compiled for. */
+  readonly platform?: Platform | undefined
+  /** The native packages that the machine has built, such as `epoll@4.0.2`. */
+  readonly builds?: readonly string[] | undefined
 }
 
 /** For each fact, a test of its grammar. */
@@ -28,11 +42,15 @@ type Grammar<Facts> = Readonly<Record<keyof Facts, (value: unknown) => boolean>>
 
 const VERSION_GRAMMAR: Grammar<VersionFacts> = {
   exclude: isStringList,
+  native: (value) => Array.isArray(value) && value.every(isNativePackage),
+  optionalAddons: isStringList,
 }
 
 const INSTALLATION_GRAMMAR: Grammar<InstallationFacts> = {
   name: (value) => typeof value === 'string',
   exclude: isStringList,
+  platform: isPlatform,
+  builds: isStringList,
 }
 
 /** The names of the facts of a version that this Lyre knows. */

@@ -26,6 +26,12 @@ import {
 } from '../kit.ts'
 import { runDeploy } from '../updates/deploy/deploy.ts'
 import {
+  NATIVE_PLAN_OPTIONS,
+  type NativePlan,
+  type NativePlanOptions,
+  planNative,
+} from '../updates/deploy/native-plan.ts'
+import {
   DEPLOY_OPTIONS,
   type DeployOptions,
   ROLLOUT_OPTIONS,
@@ -58,6 +64,13 @@ export type { AsideSummary, MachineState } from '../../../protocol/files/machine
 export type { Stage } from '../../../protocol/files/releases.ts'
 export type { Proof } from '../../../protocol/files/signatures.ts'
 export type { InstallationFacts, VersionFacts } from '../../../protocol/updates/facts.ts'
+export type { NativePackage, Platform } from '../../../protocol/updates/native-packages.ts'
+export type {
+  MissingBuild,
+  NativePlan,
+  NativePlanOptions,
+  NativeTarget,
+} from '../updates/deploy/native-plan.ts'
 export {
   type DeployOptions,
   type Rollout,
@@ -227,6 +240,23 @@ export async function listVersion(
   if (typeof folder !== 'string' || folder === '')
     throw new UsageError('listVersion() needs the path of a folder')
   return await listContents(createStore(systemHost.disk, sha256), folder, options)
+}
+
+/**
+ * Finds the packages of a folder's project that machines have to build, because this computer's
+ * copy has no addon for them. deploy() does this itself.
+ * @throws UsageError if a package is not installed, or needs a build but is from no registry; the
+ * signal's reason.
+ */
+export async function planNativePackages(
+  folder: string,
+  options: NativePlanOptions,
+): Promise<NativePlan> {
+  refuseUnknownOptions('planNativePackages()', options, NATIVE_PLAN_OPTIONS)
+  if (typeof folder !== 'string' || folder === '' || !Array.isArray(options?.machines)) {
+    throw new UsageError('planNativePackages() needs the path of a folder, and the option machines')
+  }
+  return await planNative(createStore(systemHost.disk, sha256), folder, options)
 }
 
 /**

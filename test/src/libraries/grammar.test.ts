@@ -57,7 +57,9 @@ const OTHERS =
   fence findRoles listRoles vote whileLeader findMaps listMaps readHeldMap forgetMqttNode
   logStream registerMetrics typedValues`.split(/\s+/)
 const WITHOUT_NODE =
-  'callContext defineService inferService methodOf service installVersion listVersion'.split(' ')
+  'callContext defineService inferService methodOf service installVersion listVersion planNativePackages'.split(
+    ' ',
+  )
 
 async function house(t, ...names) {
   const { simulation, nodes } = await startNodes(

@@ -24,6 +24,7 @@ import {
 import { dataOf } from './data-paths.ts'
 import { DeployHistory } from './deploy-history.ts'
 import { Deployment, WAIT_MS } from './deployment.ts'
+import { checkNativePackages } from './native-check.ts'
 import { checkOptions, type DeployOptions, type Rollout } from './options.ts'
 import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
 import { oldUpdaterWarnings } from './version-facts.ts'
@@ -53,10 +54,13 @@ export async function runDeploy(
   return await scope.run(async () => {
     const { signal } = scope
     const sources = new Sources(store)
-    const take = async (packages: boolean | undefined): Promise<FolderSnapshot | undefined> =>
+    const take = async (
+      packages: boolean | undefined,
+      facts = order.facts,
+    ): Promise<FolderSnapshot | undefined> =>
       folder === undefined
         ? undefined
-        : await takeSnapshot(store, sources, { ...order, folder, packages, signal })
+        : await takeSnapshot(store, sources, { ...order, folder, packages, facts, signal })
     let snapshot = await take(order.packages)
     for (const warning of snapshot?.patternWarnings ?? []) emitOfferWarning(scope, warning)
     await scope.started('deploy() needs a node that runs')
@@ -67,12 +71,14 @@ export async function runDeploy(
       DeployHistory.onlyNameIn(hub, group)
     const refusal = hub.signatures.ownRefusal('update', name)
     if (refusal !== undefined) throw new UsageError(`${name} cannot be deployed: ${refusal}`)
-    if (order.packages === undefined && arePackagesWanted(lyre, group, name)) {
-      snapshot = await take(true)
+    let { facts } = order
+    if (folder !== undefined && (order.packages ?? arePackagesWanted(lyre, group, name))) {
+      facts = { ...facts, ...(await checkNativePackages(store, scope, { ...order, folder, name })) }
+      snapshot = await take(true, facts)
     }
     const history = new DeployHistory(hub, group, name, order.expect)
     history.refuseRival()
-    for (const warning of oldUpdaterWarnings(history.machines, order.facts ?? {})) {
+    for (const warning of oldUpdaterWarnings(history.machines, facts ?? {})) {
       emitOfferWarning(scope, warning)
     }
     const paths = dataOf(history, snapshot, (text) => emitOfferWarning(scope, text))

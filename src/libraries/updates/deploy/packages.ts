@@ -3,6 +3,7 @@
 import ignore from 'ignore'
 import { foldersOf, parentOf } from '../../../../protocol/files/file-names.ts'
 import { FILES_MAX } from '../../../../protocol/files/files.ts'
+import type { VersionFacts } from '../../../../protocol/updates/facts.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { type Listing, type SourceEntry, SourceTree } from '../../files/source-tree.ts'
 import { UsageError } from '../../kit.ts'
@@ -30,10 +31,22 @@ export function isAboutPackages(pattern: string): boolean {
   return PACKAGE_PATTERN.test(pattern)
 }
 
+/** Returns a test of whether the patterns leave out the whole package in a folder of a version. */
+export function exclusionOf(exclude: readonly string[]): (path: string) => boolean {
+  const rules = ignore({ ignoreCase: false }).add(exclude.filter(isAboutPackages))
+  return (path) => rules.ignores(`${path}/any-file`)
+}
+
+/** The name and the version of a package, such as `epoll@4.0.2`. */
+export function idOf({ fields: { name, version } }: Package): string {
+  return `${name}@${version}`
+}
+
 /** The folder, and what to leave out of its packages. */
 interface PackingOptions {
   readonly folder: string
   readonly exclude?: readonly string[] | undefined
+  readonly facts?: VersionFacts | undefined
   readonly signal?: AbortSignal | undefined
 }
 
@@ -54,28 +67,49 @@ export async function withPackages(
   return new Map(Array.from(all, ([name, entry]) => [name, { ...entry, mode: modeOf(entry) }]))
 }
 
-/** Returns the listing unchanged if the folder belongs to no project, or has a node_modules but no package.json with dependencies. */
+/**
+ * The project whose packages travel with a folder.
+ * @returns undefined if there is none, or if the folder has a node_modules but no package.json with
+ * dependencies.
+ */
+export async function projectOf(
+  store: FileStore,
+  listing: Listing,
+  folder: string,
+): Promise<Package | undefined> {
+  if (listing.get(store.nameOf(folder))?.kind !== 'folder') return undefined
+  const real = await store.resolve(folder)
+  if (hasOwnPackages(listing) && !(await namesPackages(store, real))) return undefined
+  return await readProject(store, real)
+}
+
+/** Ignores dot folders, because tools keep caches such as node_modules/.cache. */
+function hasOwnPackages(listing: Listing): boolean {
+  return [...listing.keys()].some((name) => /^[^/]+\/node_modules\/[^.]/.test(name))
+}
+
 async function addPackages(
   store: FileStore,
   listing: Listing,
   options: PackingOptions,
 ): Promise<Listing> {
-  const { folder, exclude = [], signal } = options
+  const { folder, exclude = [], facts, signal } = options
   const top = store.nameOf(folder)
-  if (listing.get(top)?.kind !== 'folder') return listing
-  const real = await store.resolve(folder)
-  // Whether the folder has its own packages. Dot folders are ignored, because tools keep caches such as node_modules/.cache.
-  const hasOwn = [...listing.keys()].some((name) => /^[^/]+\/node_modules\/[^.]/.test(name))
-  if (hasOwn && !(await namesPackages(store, real))) return listing
-  const project = await readProject(store, real)
+  const hasOwn = hasOwnPackages(listing)
+  const project = await projectOf(store, listing, folder)
   if (project === undefined) return listing
   const path = await store.resolve(store.join(project.folder, 'package.json'))
   const [description] = (await new SourceTree(store, [path]).list(signal)).values()
   if (description === undefined) return listing
   const made = { path, bytes: 0, mode: 0o755, modifiedAt: description.modifiedAt, version: '' }
-  const { places, links } = layOut(project, top)
+
+  const isExcluded = exclusionOf(exclude)
+  const isBuiltThere = (one: Package): boolean =>
+    facts?.native?.some(({ id, replaces }) => id === idOf(one) && replaces === undefined) === true
+  const { places, links } = layOut(project, top, (one, at) => isExcluded(at) || isBuiltThere(one))
   const entries: SourceEntry[] = [{ ...description, name: `${top}/package.json` }]
   for (const [one, place] of places) {
+    if (isBuiltThere(one)) continue
     for (const entry of await entriesOf(store, one, signal)) {
       entries.push({ ...entry, name: `${place}/${entry.name}` })
     }
@@ -101,8 +135,13 @@ async function addPackages(
 /**
  * Gives each package one path, so that its module is loaded once. A package is hoisted to the top if its name is free there and not
  * shadowed, and otherwise nested in its first dependent. Other dependents that would not find it get a symlink.
+ * @param staysBehind such a package gets a path, but the packages that only it needs get none.
  */
-function layOut(project: Package, top: string): Layout {
+export function layOut(
+  project: Package,
+  top: string,
+  staysBehind: (one: Package, path: string) => boolean,
+): Layout {
   const places = new Map<Package, string>()
   const links = new Map<string, string>()
   const taken = new Map<string, Package>()
@@ -123,12 +162,14 @@ function layOut(project: Package, top: string): Layout {
   }
   serve(project, top)
   // `places` grows during the loop, so each package is visited after the packages that it is nested in.
-  for (const [user, place] of places) serve(user, place)
+  for (const [user, place] of places) {
+    if (!staysBehind(user, place.slice(top.length + 1))) serve(user, place)
+  }
   return { places, links }
 }
 
 /** Lists a package's entries, relative to its folder. For a linked package, lists only those that npm would publish. */
-async function entriesOf(
+export async function entriesOf(
   store: FileStore,
   { folder, fields: { name: title, files, main, bin } }: Package,
   signal: AbortSignal | undefined,

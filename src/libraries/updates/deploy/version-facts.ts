@@ -17,6 +17,8 @@ import { UsageError } from '../../kit.ts'
 /** What each fact asks of an updater. The words follow "is too old to". */
 const DUTIES: Readonly<Record<keyof VersionFacts, string>> = {
   exclude: "keep the machine's own files at excluded paths",
+  native: 'use native packages that are built on the machine',
+  optionalAddons: 'accept an optional addon if that is for another processor',
 }
 
 /**

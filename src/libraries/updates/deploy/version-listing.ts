@@ -64,7 +64,7 @@ export async function listInstalled(
   if (own.get(store.nameOf(folder))?.kind === 'file') {
     throw new UsageError(`${folder} is a file: name the folder that it is in`)
   }
-  const packed = await withPackages(store, own, { folder, exclude, signal })
+  const packed = await withPackages(store, own, { folder, exclude, facts, signal })
   const entries = [...withFacts(packed, store.nameOf(folder), facts).values()]
   const all = (kind: SourceEntry['kind']): SourceEntry[] =>
     entries.filter((entry) => entry.kind === kind)

@@ -21,7 +21,7 @@ import {
 } from '../../../../protocol/updates/update-state.ts'
 import { isOn, UsageError } from '../../kit.ts'
 import { CURRENT } from './install-root.ts'
-import { refuseForeignAddons } from './native-addon-check.ts'
+import { checkAddons } from './native-addon-check.ts'
 import type { Update, UpdateOptions } from './options.ts'
 import { listPrograms, type Program } from './process-list.ts'
 import { type IncomingVersion, ReleaseFolders } from './release-folder-manager.ts'
@@ -185,9 +185,9 @@ export class Installer {
       (await versions.inTheWay(topsOf(manifest))).filter(({ name }) => !found.includes(name)),
     )
     // Check native addons only for deploys and local installs, because a share may be a mirror of packages for other machines.
-    if (versions.platform !== undefined && (version.release || source.isLocal)) {
+    if (version.release || source.isLocal) {
       const originals = versions.originals.folderOf(version)
-      await refuseForeignAddons(versions.root.store, originals, manifest, versions.platform)
+      await checkAddons(versions.root, originals, manifest, versions.platform)
     }
     const incoming: IncomingVersion = { version, manifest, key, found, overwrite }
     confirm()

@@ -1,61 +1,52 @@
 // Refuses packages whose native addons cannot run on this machine. The first bytes of an addon name its system and its processor.
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
+import {
+  HEAD_BYTES,
+  PLATFORM_ENDING,
+  type Platform,
+  platformOf,
+  runsOn,
+} from '../../../../protocol/updates/native-packages.ts'
 import { listOf } from '../../files/display-names.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { UsageError } from '../../kit.ts'
 import { orAbsent } from './fs-helpers.ts'
-
-/** An operating system and a processor, as in `process.platform` and `process.arch`. */
-export interface Platform {
-  readonly system: string
-  readonly processor: string
-}
+import type { InstallRoot } from './install-root.ts'
+import { findBuilds } from './native-builds.ts'
 
 /** Matches the path of a native addon. Captures the folder and the name of the innermost package. */
 const ADDON = /^(.*\/node_modules\/((?:@[^/]+\/)?[^/]+))\/.+\.node$/
-/** The platform suffix of a name such as `@img/sharp-linux-arm64`. Packages that differ only in this suffix are alternatives. */
-const PLATFORM_ENDING = /[-/](?:linux|darwin|win32|android|freebsd).*/
-const HEAD_BYTES = 1_024
-const ELF = new Map([
-  [3, 'ia32'],
-  [21, 'ppc64'],
-  [22, 's390x'],
-  [40, 'arm'],
-  [62, 'x64'],
-  [183, 'arm64'],
-  [243, 'riscv64'],
-  [258, 'loong64'],
-])
-const MACH = new Map([
-  [0x1000007, 'x64'],
-  [0x100000c, 'arm64'],
-])
-const PE = new Map([
-  [0x14c, 'ia32'],
-  [0x8664, 'x64'],
-  [0xaa64, 'arm64'],
-])
 
-/** @param folder holds the version's files. @throws UsageError if a package has only addons for other platforms. */
-export async function refuseForeignAddons(
-  store: FileStore,
+/**
+ * Packages whose names differ only in the platform are alternatives, so one of them has to fit.
+ * @param folder holds the version's files.
+ * @throws UsageError if a build is missing, or a package has only addons for other platforms.
+ */
+export async function checkAddons(
+  root: InstallRoot,
   folder: string,
-  { files }: Manifest,
-  own: Platform,
+  manifest: Manifest,
+  own: Platform | undefined,
 ): Promise<void> {
-  const system = own.system === 'darwin' || own.system === 'win32' ? own.system : 'linux'
-  const fits = (one: Platform): boolean =>
-    one.system === system && [own.processor, 'universal'].includes(one.processor)
+  const { store } = root
+  const { missing, needless } = await findBuilds(root, folder, manifest)
+  if (missing.length > 0) {
+    throw new UsageError(
+      `this machine has not built ${missing.join(', ')}: run lyre install for it with this version`,
+    )
+  }
+  if (own === undefined) return
+
   const fitting = new Set<string>()
   const foreign = new Map<string, { name: string; path: string; targets: Set<string> }>()
-  for (const file of files) {
+  for (const file of manifest.files) {
     const [, path, name] = ADDON.exec(file.name) ?? []
     if (path === undefined || name === undefined) continue
     const family = path.slice(0, -name.length) + name.replace(PLATFORM_ENDING, '')
     const target = platformOf(await store.read(store.join(folder, file.name), 0, HEAD_BYTES))
-    if (target === undefined || fits(target)) fitting.add(family)
-    else {
+    if (target === undefined || runsOn(target, own)) fitting.add(family)
+    else if (!needless.has(path)) {
       const found = foreign.get(family) ?? { name, path, targets: new Set() }
       foreign.set(family, found)
       found.targets.add(`${target.system}-${target.processor}`)
@@ -69,24 +60,8 @@ export async function refuseForeignAddons(
   }
   if (refused.length === 0) return
   throw new UsageError(
-    `the native addons of ${listOf(refused)} cannot run on this machine, which is ${own.system}-${own.processor}: install these packages for it (npm install --os=${own.system} --cpu=${own.processor}), or build them on such a machine`,
+    `the native addons of ${listOf(refused)} cannot run on this machine, which is ${own.system}-${own.processor}: install these packages for it (npm install --os=${own.system} --cpu=${own.processor}), or let lyre install build them there`,
   )
-}
-
-/** The platform in a binary's header. All ELF files count as `linux`. @returns undefined for an unknown format, which is accepted. */
-function platformOf(start: Uint8Array): Platform | undefined {
-  const head = new Uint8Array(HEAD_BYTES)
-  head.set(start)
-  const view = new DataView(head.buffer)
-  const known = (system: string, processor: string | undefined): Platform | undefined =>
-    processor === undefined ? undefined : { system, processor }
-  const magic = view.getUint32(0)
-  if (magic === 0x7f454c46) return known('linux', ELF.get(view.getUint16(18, head[5] !== 2)))
-  if (magic === 0xcffaedfe) return known('darwin', MACH.get(view.getUint32(4, true)))
-  if (magic === 0xcafebabe) return known('darwin', 'universal')
-  const peAt = view.getUint32(60, true)
-  const isPe = view.getUint16(0) === 0x4d5a && peAt + 6 <= HEAD_BYTES
-  return isPe ? known('win32', PE.get(view.getUint16(peAt + 4, true))) : undefined
 }
 
 /** Whether a package is only for other operating systems, on any processor, like fsevents. Programs run without it here. */

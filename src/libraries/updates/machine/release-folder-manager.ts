@@ -25,6 +25,7 @@ import { orAbsent, removeAll, USUAL_MODES } from './fs-helpers.ts'
 import type { InstallRoot } from './install-root.ts'
 import { LocalFiles, type Migration } from './local-file-migration.ts'
 import { switchKindOf } from './local-file-rules.ts'
+import { findBuilds } from './native-builds.ts'
 import type { PutAside } from './options.ts'
 import { listPrograms, type Program } from './process-list.ts'
 import { ReleaseFolder } from './release-folder.ts'
@@ -393,11 +394,17 @@ export class ReleaseFolders {
     return new LocalFiles(this.#root, this.#mover, this.#backups, { ...sides, data, carried, kept })
   }
 
-  #plan(state: UpdateState, incoming: IncomingVersion, outgoing: ReleaseFolder): Promise<Plan> {
+  async #plan(
+    state: UpdateState,
+    incoming: IncomingVersion,
+    outgoing: ReleaseFolder,
+  ): Promise<Plan> {
     const { data = [], carried = [] } = state
     const { release } = incoming.version
-    return planReleaseFolder(this.#root.store, {
+    const originals = this.#versions.originals.folderOf(incoming.version)
+    return await planReleaseFolder(this.#root.store, {
       manifest: incoming.manifest,
+      builds: await findBuilds(this.#root, originals, incoming.manifest),
       outgoing,
       data,
       named: release?.data,

@@ -7,6 +7,7 @@ import { isWithin } from '../../files/receiving/name-checks.ts'
 import { type EntryState, fileStateOf } from '../../files/receiving/write-record.ts'
 import { databaseOf, foldersAbove, orUnreachable } from './fs-helpers.ts'
 import { DATA } from './install-root.ts'
+import { type NativeBuilds, withBuilds } from './native-builds.ts'
 import type { LocalEntry, Ownership, ReleaseFolder } from './release-folder.ts'
 import { bareName, DataPaths } from './shared-data.ts'
 
@@ -16,6 +17,7 @@ const SQLITE_START = 'SQLite format 3\0'
 /** The incoming version, and the one that it replaces. */
 export interface PlanInput {
   readonly manifest: Manifest
+  readonly builds: NativeBuilds
   readonly outgoing: ReleaseFolder
   /** The data paths in the stored state. */
   readonly data: readonly string[]
@@ -56,7 +58,7 @@ export interface Plan {
 /** Compares the outgoing release folder with its write record, and with the incoming version. */
 export async function planReleaseFolder(store: FileStore, input: PlanInput): Promise<Plan> {
   const { manifest, outgoing, inherits } = input
-  const shipped = statesOf(store, manifest, outgoing)
+  const shipped = withBuilds(statesOf(store, manifest, outgoing), input.builds.links)
   const wanted = new Map<string, EntryState>()
   for (const state of shipped) wanted.set(state.name, state)
   const leftOut = new Set(manifest.leftOut.map(({ name }) => name))

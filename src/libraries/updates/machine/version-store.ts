@@ -2,6 +2,7 @@
 // a crash or an error.
 
 import { utf8 } from '../../../../protocol/base/bytes.ts'
+import type { Platform } from '../../../../protocol/updates/native-packages.ts'
 import {
   isSame,
   nameOf,
@@ -14,7 +15,6 @@ import { seriesPrefixOf } from '../../files/receiving/write-record.ts'
 import { closeAfter, codeOf, type Disk, type Storage, UsageError } from '../../kit.ts'
 import { ifAllowed, leadsTo, OWNER, orAbsent, USUAL_MODES } from './fs-helpers.ts'
 import { CURRENT, InstallRoot, OWN_PREFIX } from './install-root.ts'
-import type { Platform } from './native-addon-check.ts'
 import { Originals, type Served } from './pristine-copies.ts'
 import { decodeState, encodeState } from './state-file.ts'
 
