@@ -12,6 +12,7 @@ import { childVariablesOf } from '../../shared/child-environment.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
+import { type InstalledApp, installationFactsOf } from '../install/updater/installed-app.ts'
 import type { Fetches, FetchSettings } from './fetch-progress.ts'
 import { runTrial } from './trial-command.ts'
 
@@ -21,6 +22,7 @@ const NO_LIMIT_MS = 2 ** 31 - 1
 
 interface AtomicOptions extends Pick<ProcessIo, 'variables'>, Pick<UpdateOptions, 'accept'> {
   readonly settings: FetchSettings
+  readonly installed: InstalledApp | undefined
   readonly group: string
   /** The names of the offers to accept. Empty for all. */
   readonly names: readonly string[]
@@ -63,6 +65,7 @@ export class AtomicUpdates {
       check: running('--check', check),
       probationMs: probation,
       packages: settings.packages && (names.length === 0 || names),
+      installation: options.installed && installationFactsOf(options.installed),
       onUpdate: (update) => {
         if (update.state === 'trying' || update.state === 'returning') this.#onTrial.add(update.id)
         else this.#onTrial.delete(update.id)

@@ -143,7 +143,7 @@ function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[])
     const fetches = new Fetches(visit, settings, to ?? '')
     const { variables } = io
     const atomic = isAtomic
-      ? new AtomicUpdates(visit, fetches, { settings, group, names, accept, variables })
+      ? new AtomicUpdates(visit, fetches, { settings, group, names, accept, variables, installed })
       : undefined
     if (installed && atomic) servePrograms(lyre, localProgramsOf(installed, atomic))
     const work = atomic ?? fetches

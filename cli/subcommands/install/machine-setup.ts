@@ -1,6 +1,12 @@
 // Takes one machine through an installation, and prints each step.
 
-import { listVersion, type Proof, signVersion } from '../../../src/libraries/files/index.ts'
+import {
+  listVersion,
+  type Proof,
+  planNativePackages,
+  signVersion,
+  type VersionFacts,
+} from '../../../src/libraries/files/index.ts'
 import { readSwitch, TEXT_OPTIONS } from '../../../src/node/flag-options.ts'
 import {
   filesOnLoopback,
@@ -21,6 +27,7 @@ import { awaitHealth, describeSplit } from './health-check.ts'
 import type { Findings } from './machine/installer.ts'
 import { APPS, INSTALLATIONS, KEYS, NETWORK_KEY } from './machine/machine.ts'
 import { stateOf, unitOf, updatesUnitOf } from './machine/systemd-units.ts'
+import { buildOn, describeBuilds } from './native-step.ts'
 import {
   type Changes,
   commandOf,
@@ -74,7 +81,9 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
     )
   }
   names.add(name)
-  const entries = await listVersion(folder, { exclude, signal })
+  const native = await planNativePackages(folder, { machines: [findings.native], exclude, signal })
+  const { facts } = native
+  const entries = await listVersion(folder, { exclude, facts, signal })
   checkPrograms(folder, entries, settings)
   for (const warning of networkWarnings(setup, settings)) warn(warning)
   for (const warning of stateWarnings(app, findings.settings, settings)) warn(warning)
@@ -96,6 +105,9 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
     for (const line of lines) print(flags.dryRun ? `would ${line}` : line)
     if (!flags.dryRun) await act()
   }
+  await step(describeBuilds(native), async () => {
+    for (const warning of await buildOn(target, native)) warn(warning)
+  })
   await step([`copy ${app} and its packages to ${APPS}/${app}: ${size}`], () =>
     send(target, entries, signal),
   )
@@ -107,7 +119,8 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
       warn('not all devices have confirmed the replacement: run lyre map review later')
   }
   await step(describe(app, settings, findings), async () => {
-    const signature = membership.devices && !flags.local ? await sign(setup, settings) : undefined
+    const signature =
+      membership.devices && !flags.local ? await sign(setup, settings, facts) : undefined
     for (const warning of await target.install(settings, signature)) warn(warning)
   })
   if (flags.dryRun) return { state: 'planned', name, group }
@@ -238,11 +251,12 @@ function describe(app: string, settings: Settings, { node, units }: Findings): s
 async function sign(
   { folder, flags, io }: Setup,
   { group, exclude }: Settings,
+  facts: VersionFacts,
 ): Promise<Proof | undefined> {
   let signature: Proof | undefined
   await visit(networkFlags(flags), io, async ({ lyre, signal }) => {
     await lyre.start({ signal })
-    signature = await signVersion(lyre, group, folder, { exclude, signal })
+    signature = await signVersion(lyre, group, folder, { exclude, facts, signal })
     return 0
   })
   io.signal.throwIfAborted()

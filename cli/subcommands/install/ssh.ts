@@ -81,6 +81,7 @@ export async function connect(host: string, options: SshOptions): Promise<Target
   }
   return {
     look: remote('look'),
+    build: remote('build'),
     receive: remote('receive'),
     saveKey: remote('saveKey'),
     saveInvitation: remote('saveInvitation'),

@@ -7,7 +7,13 @@ import { lstatSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { disk } from '../../../../src/index.ts'
-import { installVersion, type Proof, type PutAside } from '../../../../src/libraries/files/index.ts'
+import {
+  installVersion,
+  type MissingBuild,
+  type NativeTarget,
+  type Proof,
+  type PutAside,
+} from '../../../../src/libraries/files/index.ts'
 import type { ProcessIo } from '../../../shared/process-io.ts'
 import { packageOf } from '../lyre-package-files.ts'
 import type { Changes, Settings } from '../settings.ts'
@@ -32,6 +38,7 @@ import {
   runCommand,
   UNITS,
 } from './machine.ts'
+import { buildPackages, nativeTargetOf } from './package-builds.ts'
 import { hasPrivateState, movePrivateState } from './private-state.ts'
 import { addUser } from './program-user.ts'
 import { clearDates, type Piece, writePieces } from './received-files.ts'
@@ -47,6 +54,7 @@ export interface Findings {
   readonly isBooted: boolean
   /** Why the next boot would lose an installation. */
   readonly whyVolatile: string | undefined
+  readonly native: NativeTarget
   readonly keys: PublicKeys
   /** The settings that the application has now. */
   readonly settings: Changes
@@ -96,10 +104,16 @@ export class Installer {
       node: { path: machine.options.node, needsCopy: needsCopyOfNode(machine) },
       isBooted: await this.#isBooted(),
       whyVolatile: reasons.find((reason) => reason !== undefined),
+      native: nativeTargetOf(machine, app),
       keys: publicKeysOf(machine),
       settings: readSettings(machine, app) ?? settingsOf(app, found),
       units: found.map(({ name, author }) => ({ name, author })),
     }
+  }
+
+  /** Has npm install native packages, as buildPackages() describes. @returns warnings. */
+  build(missing: readonly MissingBuild[], needed: readonly string[]): Promise<string[]> {
+    return this.#locked(() => buildPackages(this.#machine, this.#app, missing, needed))
   }
 
   async receive(pieces: readonly Piece[]): Promise<void> {

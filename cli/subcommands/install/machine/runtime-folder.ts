@@ -10,6 +10,7 @@ import type { Settings, Variable } from '../settings.ts'
 import { defaultsOf } from './existing-units.ts'
 import { publicKeysOf } from './keys.ts'
 import { currentOf, DEVICE_KEY, INSTALLATIONS, type Machine, NETWORK_KEY } from './machine.ts'
+import { selectBuildsScript } from './package-builds.ts'
 import {
   commandScript,
   dataScript,
@@ -82,7 +83,7 @@ export async function writeGeneration(
   await put('variables', variablesFile(variables), 0o600)
   await put('trial.sh', trialScript(installation))
   await put('monitor.sh', monitorScript(installation))
-  await put('data.sh', dataScript(app))
+  await put('data.sh', selectBuildsScript(app) + dataScript(app))
   await put('lyre.sh', commandScript(app, shared), 0o755)
   // Always write this script, because the unit of an invited machine refers to it until a later installation replaces that unit.
   await put('join.sh', joinScript(app))

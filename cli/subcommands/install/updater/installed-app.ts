@@ -3,7 +3,9 @@
 import { hostname } from 'node:os'
 import { basename, dirname, resolve } from 'node:path'
 import { UsageError } from '../../../../src/index.ts'
+import type { InstallationFacts } from '../../../../src/libraries/files/index.ts'
 import { currentOf, Machine, runCommand } from '../machine/machine.ts'
+import { nativeTargetOf } from '../machine/package-builds.ts'
 import { readSettings } from '../machine/runtime-folder.ts'
 import { merge, type Settings } from '../settings.ts'
 
@@ -32,4 +34,9 @@ export function openInstalledApp(folder: string): InstalledApp {
   throw new UsageError(
     `--installation needs a folder that lyre install has written, such as ${currentOf('app')}`,
   )
+}
+
+/** What the updater tells each deploy. */
+export function installationFactsOf({ machine, app }: InstalledApp): InstallationFacts {
+  return { name: app, ...nativeTargetOf(machine, app) }
 }
