@@ -85,7 +85,7 @@ function checkSeparator({ args: command, parent }: Subcommand): void {
   if (command.length > countAfter) {
     throw new UsageError(`'${command[0]}' is too much. To run it as a program, write -- before it`)
   }
-  if (index >= 0 && !command[0]) {
+  if (command[0] === '') {
     throw new UsageError('name a program after --, as in lyre pipe -- python3 camera.py')
   }
 }

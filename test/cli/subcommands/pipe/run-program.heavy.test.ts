@@ -93,6 +93,6 @@ t.test('after a stop command, the program runs to its own end', NEEDS_SIGNALS, a
 t.test('a missing or misplaced command is a usage error', NEEDS_SIGNALS, async (t) => {
   const pipe = (...words: string[]) => lyre(['pipe', '--interface', '127.0.0.1', ...words])
   t.match(await pipe('--', 'no-such-program'), { code: 2, errors: 'cannot be run' })
-  t.match(await pipe('--'), { code: 2, errors: 'name a program after --' })
+  t.match(await pipe('--', ''), { code: 2, errors: 'name a program after --' })
   t.match(await pipe('--want-nothing', 'true'), { code: 2, errors: 'write -- before it' })
 })
