@@ -18,6 +18,7 @@ const STATES: readonly MachineState[] = [
   'failed',
 ]
 const ASIDE_MAX = 3
+const ENV_FILES_MAX = 16
 /** Large enough for the last output lines of two failed commands. */
 const ANSWER_LENGTH_MAX = 2_000
 
@@ -78,6 +79,8 @@ export interface MachineValue {
   readonly floor?: Proof | undefined
   /** The names of the facts of a version that its updater knows (facts.md). */
   readonly obeys?: readonly string[] | undefined
+  /** The `.env` files that its current version ships (facts.md). */
+  readonly envFiles?: readonly string[] | undefined
 }
 
 /** @param place a number for the folder, as from placeOf(). */
@@ -120,6 +123,7 @@ export function readMachine(value: unknown): MachineValue | undefined {
     stop,
     floor,
     obeys,
+    envFiles,
   }: Record<string, unknown> = Object(value)
   if (typeof series !== 'string' || !SERIES.test(series) || typeof name !== 'string')
     return undefined
@@ -136,6 +140,9 @@ export function readMachine(value: unknown): MachineValue | undefined {
     stop: readStop(stop),
     ...(floor !== undefined && { floor: readProof(floor) }),
     ...(Array.isArray(obeys) && { obeys: obeys.filter((one) => typeof one === 'string') }),
+    ...(Array.isArray(envFiles) && {
+      envFiles: envFiles.filter((one) => typeof one === 'string').slice(0, ENV_FILES_MAX),
+    }),
   }
 }
 

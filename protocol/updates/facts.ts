@@ -19,6 +19,8 @@ const INSTALLATION_KEY = /^lyre\/files\/installation-[\da-f]{8}\/(.+)$/s
 export interface VersionFacts {
   /** The paths that belong to the machine, as in a .gitignore in the folder. */
   readonly exclude?: readonly string[] | undefined
+  /** The files and folders that only the programs and root may read, relative to the folder. */
+  readonly private?: readonly string[] | undefined
   /** The packages for which a machine uses its own build. */
   readonly native?: readonly NativePackage[] | undefined
   /** The folders of the packages with addons that the program can do without. */
@@ -42,6 +44,7 @@ type Grammar<Facts> = Readonly<Record<keyof Facts, (value: unknown) => boolean>>
 
 const VERSION_GRAMMAR: Grammar<VersionFacts> = {
   exclude: isStringList,
+  private: isStringList,
   native: (value) => Array.isArray(value) && value.every(isNativePackage),
   optionalAddons: isStringList,
 }

@@ -103,6 +103,8 @@ export interface UpdateState {
   readonly retired?: readonly string[] | undefined
   /** Local files that existed before the first deploy. They are carried over to each new active version that does not ship them. */
   readonly carried?: readonly string[] | undefined
+  /** The patterns of the paths that belonged to the machine at the last switch (facts.md). */
+  readonly exclude?: readonly string[] | undefined
   /** Set when the node learns from peers that its current version is a release. Cleared once the local entries are listed in `carried`. */
   readonly inherits?: true | undefined
   /** Set before missing files are restored, and cleared when the version has been started and checked with them. */

@@ -1,15 +1,34 @@
 // Converts `exclude` patterns that are written as shell paths into .gitignore patterns. Unconverted, they would match nothing.
 
+import { UsageError } from '../kit.ts'
 import type { FileStore } from './file-store.ts'
 
 const NEGATION = /^!/
 /** Matches a leading quote or space, or an unescaped comma: probably shell or list syntax that has ended up in the pattern. */
 const LITERAL = /^[\s'"]|(?<!\\),/
+/** Matches a backslash, unless it escapes a character that a name on Windows can have. */
+const SEPARATOR = /(?!^\\[#!])\\(?![ ,[\]])/g
+
+/** @throws UsageError if `exclude` is not an array of strings. */
+export function checkPatterns(exclude: readonly string[] = []): void {
+  if (Array.isArray(exclude) && exclude.every((pattern) => typeof pattern === 'string')) return
+  throw new UsageError("exclude is a list of patterns, such as ['*.log', '.git/']")
+}
 
 /** Why a pattern may not match what its user meant. */
 export function warningAbout(pattern: string): string | undefined {
   if (pattern.trim() === '' || pattern.startsWith('#') || !LITERAL.test(pattern)) return undefined
   return `exclude reads the quotes, commas and spaces in ${JSON.stringify(pattern)} as part of a name: give each pattern alone`
+}
+
+/** The warning about a pattern that leaves out nothing. */
+export function missWarning(pattern: string): string {
+  return `exclude (--exclude) ${JSON.stringify(pattern)} matches nothing: check its spelling`
+}
+
+/** Converts a path of Windows: `keys\x.key` becomes `keys/x.key`. */
+export function withSlashes(pattern: string): string {
+  return pattern.replaceAll(SEPARATOR, '/')
 }
 
 /** Converts `./x.key` to the anchored pattern `/x.key`. */

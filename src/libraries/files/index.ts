@@ -40,6 +40,12 @@ import {
 } from '../updates/deploy/options.ts'
 import { listContents, type VersionEntry } from '../updates/deploy/version-listing.ts'
 import {
+  REVIEW_OPTIONS,
+  type ReviewOptions,
+  reviewFolder,
+  type VersionReview,
+} from '../updates/deploy/version-review.ts'
+import {
   SIGN_OPTIONS,
   type SignVersionOptions,
   signFolder,
@@ -79,6 +85,7 @@ export {
   type RolloutOptions,
 } from '../updates/deploy/options.ts'
 export type { VersionEntry } from '../updates/deploy/version-listing.ts'
+export type { ReviewOptions, VersionReview } from '../updates/deploy/version-review.ts'
 export type { SignVersionOptions } from '../updates/deploy/version-signing.ts'
 export type { InstalledVersion, InstallVersionOptions } from '../updates/machine/local-version.ts'
 export type { PutAside, Trial, Update, UpdateOptions } from '../updates/machine/options.ts'
@@ -257,6 +264,20 @@ export async function planNativePackages(
     throw new UsageError('planNativePackages() needs the path of a folder, and the option machines')
   }
   return await planNative(createStore(systemHost.disk, sha256), folder, options)
+}
+
+/**
+ * Finds the warnings that deploy() would emit about a folder, for a caller of listVersion().
+ * @throws UsageError if the folder is missing; the signal's reason.
+ */
+export async function reviewVersion(
+  folder: string,
+  options: ReviewOptions = {},
+): Promise<VersionReview> {
+  refuseUnknownOptions('reviewVersion()', options, REVIEW_OPTIONS)
+  if (typeof folder !== 'string' || folder === '')
+    throw new UsageError('reviewVersion() needs the path of a folder')
+  return await reviewFolder(createStore(systemHost.disk, sha256), folder, options)
 }
 
 /**

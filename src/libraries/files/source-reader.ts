@@ -144,8 +144,8 @@ export class Sources {
    * @throws UsageError if there is nothing to offer, or too much.
    */
   describe({ entries }: Reading, hasModes: boolean = this.#store.disk.path.sep === '/'): Snapshot {
-    const attributesOf = ({ mode, modifiedAt }: SourceEntry): Attributes =>
-      hasModes ? { mode, modifiedAt } : { modifiedAt }
+    const attributesOf = ({ mode, modifiedAt, isScript }: SourceEntry): Attributes =>
+      hasModes || isScript ? { mode, modifiedAt } : { modifiedAt }
     const sorted = [...entries].sort((one, other) => (one.name < other.name ? -1 : 1))
     const all = (kind: SourceEntry['kind']) => sorted.filter((entry) => entry.kind === kind)
     const { plain, others } = sortOutPlain(all('file'))
@@ -197,7 +197,7 @@ export class Sources {
     report: (read: number) => void,
   ): Promise<Read | { readonly error: unknown } | undefined> {
     const store = this.#store
-    if (text !== undefined) return { hashes: store.hash(utf8(text)), content: utf8(text) }
+    if (text !== undefined) return readOf(store, utf8(text))
     const failed = (error: unknown) => ({ error })
     const hashes: Uint8Array[] = []
     let kept: Uint8Array | undefined
@@ -216,6 +216,14 @@ export class Sources {
   }
 }
 
+function readOf(store: FileStore, content: Uint8Array): Read {
+  const hashes: Uint8Array[] = []
+  for (let offset = 0; offset < content.length; offset += PIECE_BYTES) {
+    hashes.push(store.hash(content.subarray(offset, offset + PIECE_BYTES)))
+  }
+  return { hashes: concatenate(hashes), content }
+}
+
 function keyOf({ version, path }: SourceEntry): string {
   return `${version} ${path}`
 }
@@ -231,7 +239,7 @@ function readerOf(
     const { file, offset, bytes } = pieces.placeOf(piece)
     const kept = reads[file]?.content
     // Return a copy, because the caller releases the buffer.
-    if (kept !== undefined) return kept.slice()
+    if (kept !== undefined) return kept.slice(offset, offset + bytes)
     const { path, version } = files[file] as SourceEntry
     const content = await store.read(path, offset, bytes).catch((error: unknown) => {
       if (!isMissing(error)) throw error

@@ -4,7 +4,15 @@ import ignore, { type Ignore } from 'ignore'
 import { fits, isSafeName, parentOf } from '../../../protocol/files/file-names.ts'
 import { FILES_MAX, NAME_BYTES_MAX } from '../../../protocol/files/files.ts'
 import { codeOf, forEachAtOnce, isMissing, UsageError } from '../kit.ts'
-import { anchored, relativeTo, type Top, warningAbout } from './exclude-patterns.ts'
+import {
+  anchored,
+  checkPatterns,
+  missWarning,
+  relativeTo,
+  type Top,
+  warningAbout,
+  withSlashes,
+} from './exclude-patterns.ts'
 import type { FileStore, StoreEntry } from './file-store.ts'
 
 /** In names from the disk, each byte that is not valid UTF-8 appears as a lone surrogate. */
@@ -24,8 +32,10 @@ export interface SourceEntry
   readonly isLinked?: boolean
   /** The target, if the entry is a symlink. */
   readonly target?: string
-  /** The content of a small file that Lyre adds, which is not on the disk. */
+  /** The content of a file that Lyre adds or converts, so that it is not on the disk. */
   readonly text?: string
+  /** Whether the file begins with `#!`. Its mode then also counts on Windows. */
+  readonly isScript?: boolean
   /** Why the entry cannot be offered. If set, `kind` is `other`. */
   readonly reason?: string
 }
@@ -73,12 +83,11 @@ export class SourceTree {
 
   /** @throws UsageError if `exclude` is not an array of strings. */
   constructor(store: FileStore, paths: readonly string[], exclude: readonly string[] = []) {
-    if (!Array.isArray(exclude) || exclude.some((pattern) => typeof pattern !== 'string')) {
-      throw new UsageError("exclude is a list of patterns, such as ['*.log', '.git/']")
-    }
+    checkPatterns(exclude)
     this.#store = store
     this.#paths = [...paths]
-    this.#patterns = exclude.flatMap((lines: string) => lines.split(/\r?\n/))
+    const patterns = exclude.flatMap((lines: string) => lines.split(/\r?\n/))
+    this.#patterns = store.disk.path.sep === '/' ? patterns : patterns.map(withSlashes)
   }
 
   /** Finds all entries. @throws UsageError if a path is missing, or two have the same name; the signal's reason. */
@@ -127,24 +136,36 @@ export class SourceTree {
   }
 
   /**
+   * The patterns of a single folder in the form that does not depend on this computer. Call it
+   * after the first scan, and before patternWarnings().
+   */
+  portablePatterns(): string[] {
+    const [relatives = []] = this.#relative.values()
+    return this.#patterns.map(anchored).flatMap((pattern, index) => {
+      const relative = relatives[index]
+      if (relative === undefined) return pattern.trim() === '' ? [] : pattern
+      return this.#hasMatched([pattern]) ? [pattern, relative] : relative
+    })
+  }
+
+  /**
    * Warnings about patterns that may not do what their user meant. Call it once, after the first scan.
    * @param mayMiss whether a pattern may match nothing here without a warning, because it is also meant for other entries.
    */
   patternWarnings(mayMiss: (pattern: string) => boolean = () => false): string[] {
-    const excluded = [...(this.#excluded ?? [])]
-    this.#excluded = undefined
-    return this.#patterns.flatMap((pattern, index) => {
-      const relative = [...this.#relative.values()].map((all) => all[index] ?? '')
-      const rules = ignore({ ignoreCase: false }).add([anchored(pattern), ...relative])
-      const isExempt = /^\s*$|^[#!]/.test(pattern) || mayMiss(pattern)
-      if (isExempt || excluded.some((path) => rules.ignores(path))) {
-        return warningAbout(pattern) ?? []
-      }
-      return (
-        warningAbout(pattern) ??
-        `exclude (--exclude) ${JSON.stringify(pattern)} matches nothing: check its spelling`
-      )
+    const warnings = this.#patterns.flatMap((pattern, index) => {
+      const relative = [...this.#relative.values()].flatMap((all) => all[index] ?? [])
+      const forms = [anchored(pattern), ...relative]
+      const isFine = /^\s*$|^[#!]/.test(pattern) || this.#hasMatched(forms) || forms.some(mayMiss)
+      return warningAbout(pattern) ?? (isFine ? [] : missWarning(pattern))
     })
+    this.#excluded = undefined
+    return warnings
+  }
+
+  #hasMatched(patterns: readonly string[]): boolean {
+    const rules = ignore({ ignoreCase: false }).add(patterns)
+    return [...(this.#excluded ?? [])].some((path) => rules.ignores(path))
   }
 
   /** Rebuilds the rules for each scan, because the package `ignore` caches every path that it has tested. */

@@ -57,7 +57,7 @@ const OTHERS =
   fence findRoles listRoles vote whileLeader findMaps listMaps readHeldMap forgetMqttNode
   logStream registerMetrics typedValues`.split(/\s+/)
 const WITHOUT_NODE =
-  'callContext defineService inferService methodOf service installVersion listVersion planNativePackages'.split(
+  'callContext defineService inferService methodOf service installVersion listVersion reviewVersion planNativePackages'.split(
     ' ',
   )
 

@@ -5,29 +5,20 @@ import { bytesToUuid } from '../../../../protocol/base/bytes.ts'
 import { supersede } from '../../../../protocol/files/ancestry.ts'
 import { offerKey, TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
 import { FLEET_SUBSCRIPTION } from '../../../../protocol/files/fleet.ts'
-import { asksForPackages } from '../../../../protocol/files/machine-status.ts'
 import { PROBATION_MS } from '../../../../protocol/files/releases.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { filesOf } from '../../files/hub.ts'
 import { usualSeries } from '../../files/series-id.ts'
 import { Sources } from '../../files/source-reader.ts'
 import { emitOfferWarning } from '../../files/warnings.ts'
-import {
-  awaitAnswers,
-  knownValues,
-  type Lyre,
-  pause,
-  Scope,
-  TimeoutError,
-  UsageError,
-} from '../../kit.ts'
+import { awaitAnswers, type Lyre, pause, Scope, TimeoutError, UsageError } from '../../kit.ts'
 import { dataOf } from './data-paths.ts'
 import { DeployHistory } from './deploy-history.ts'
 import { Deployment, WAIT_MS } from './deployment.ts'
-import { checkNativePackages } from './native-check.ts'
+import { snapshotForFleet } from './fleet-snapshot.ts'
+import { removalWarnings } from './machine-paths.ts'
 import { checkOptions, type DeployOptions, type Rollout } from './options.ts'
 import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
-import { oldUpdaterWarnings } from './version-facts.ts'
 
 const POLL_MS = 100
 
@@ -54,34 +45,34 @@ export async function runDeploy(
   return await scope.run(async () => {
     const { signal } = scope
     const sources = new Sources(store)
-    const take = async (
-      packages: boolean | undefined,
-      facts = order.facts,
-    ): Promise<FolderSnapshot | undefined> =>
-      folder === undefined
-        ? undefined
-        : await takeSnapshot(store, sources, { ...order, folder, packages, facts, signal })
-    let snapshot = await take(order.packages)
-    for (const warning of snapshot?.patternWarnings ?? []) emitOfferWarning(scope, warning)
     await scope.started('deploy() needs a node that runs')
-    await awaitMembers(scope, order)
+    await awaitAnswers(lyre, group, signal)
+    signal.throwIfAborted()
+    let early: FolderSnapshot | undefined
+    if (lyre.peersInGroup(group).length === 0) {
+      // Read the folder before the long wait, in which the user may change it.
+      if (folder !== undefined)
+        early = await takeSnapshot(store, sources, { ...order, folder, signal })
+      await awaitMembers(scope, order)
+    }
+
     const name =
       order.name ??
-      snapshot?.name.slice(0, TITLE_LENGTH_MAX) ??
+      (folder && store.nameOf(folder).slice(0, TITLE_LENGTH_MAX)) ??
       DeployHistory.onlyNameIn(hub, group)
     const refusal = hub.signatures.ownRefusal('update', name)
     if (refusal !== undefined) throw new UsageError(`${name} cannot be deployed: ${refusal}`)
-    let { facts } = order
-    if (folder !== undefined && (order.packages ?? arePackagesWanted(lyre, group, name))) {
-      facts = { ...facts, ...(await checkNativePackages(store, scope, { ...order, folder, name })) }
-      snapshot = await take(true, facts)
-    }
+    const snapshot =
+      folder === undefined
+        ? undefined
+        : await snapshotForFleet(store, sources, scope, { ...order, folder, name, early })
     const history = new DeployHistory(hub, group, name, order.expect)
     history.refuseRival()
-    for (const warning of oldUpdaterWarnings(history.machines, facts ?? {})) {
-      emitOfferWarning(scope, warning)
-    }
-    const paths = dataOf(history, snapshot, (text) => emitOfferWarning(scope, text))
+    const warn = (text: string): void => emitOfferWarning(scope, text)
+    const paths = dataOf(history, snapshot, warn)
+    if (snapshot !== undefined)
+      removalWarnings(history.machines, snapshot, paths.data).forEach(warn)
+
     const version = snapshot?.version ?? history.previous()
     const release = {
       mark: bytesToUuid(lyre.randomBytes(16)).slice(0, 16),
@@ -111,10 +102,6 @@ export async function runDeploy(
     signal.throwIfAborted()
     return await new Deployment(scope, hub, content, order).run()
   })
-}
-
-function arePackagesWanted(lyre: Lyre, group: string, name: string): boolean {
-  return knownValues(lyre).some(({ key, value }) => asksForPackages(key, value, { group, name }))
 }
 
 /** Waits until the group has a member, and all members have reported their state. @throws TimeoutError; the signal's reason. */

@@ -7,7 +7,9 @@ import {
   type InstallationFacts,
   readInstallation,
 } from '../../../../protocol/updates/facts.ts'
+import { filesOf } from '../../files/hub.ts'
 import { knownValues, type Lyre } from '../../kit.ts'
+import { isCalled } from './rollout-table.ts'
 
 /** The installation of an application on one machine. */
 export interface Installation extends InstallationFacts {
@@ -22,4 +24,14 @@ export function installationsOf(lyre: Lyre, group: string, name: string): Instal
     return facts?.name === name ? { ...facts, peer } : []
   })
   return installations.sort((one, other) => (one.peer.name < other.peer.name ? -1 : 1))
+}
+
+/** With an enforced list of devices, only expected machines have a say, if the user names any. */
+export function trustedAmong<Machine extends { readonly peer: Peer }>(
+  lyre: Lyre,
+  machines: Machine[],
+  expect: readonly string[] = [],
+): Machine[] {
+  if (!filesOf(lyre).signatures.isEnforced || expect.length === 0) return machines
+  return machines.filter(({ peer }) => expect.some((one) => isCalled(peer, one, true)))
 }

@@ -6,10 +6,9 @@ import type { FileStore } from '../../files/file-store.ts'
 import { filesOf } from '../../files/hub.ts'
 import { emitOfferWarning } from '../../files/warnings.ts'
 import { type Lyre, type Scope, UsageError } from '../../kit.ts'
-import { installationsOf } from './installations.ts'
+import { installationsOf, trustedAmong } from './installations.ts'
 import { type MissingBuild, type NativePlan, type NativeTarget, planNative } from './native-plan.ts'
 import type { DeployOptions } from './options.ts'
-import { isCalled } from './rollout-table.ts'
 
 interface Order extends Pick<DeployOptions, 'exclude' | 'expect'> {
   readonly group: string
@@ -51,14 +50,12 @@ function machinesOf(
   lyre: Lyre,
   { group, name, expect = [] }: Order,
 ): (NativeTarget & { readonly peer: Peer })[] {
-  const { machines, signatures } = filesOf(lyre)
+  const { machines } = filesOf(lyre)
   const installed = installationsOf(lyre, group, name)
   const others = machines
     .list()
     .filter((one) => one.group === group && one.value.name === name)
     .filter(({ peer }) => !installed.some((one) => one.peer.uuid === peer.uuid))
 
-  const all = [...installed, ...others]
-  if (!signatures.isEnforced || expect.length === 0) return all
-  return all.filter(({ peer }) => expect.some((one) => isCalled(peer, one, true)))
+  return trustedAmong(lyre, [...installed, ...others], expect)
 }

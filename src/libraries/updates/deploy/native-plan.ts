@@ -69,12 +69,13 @@ export async function planNative(
   folder: string,
   { machines, exclude = [], signal }: NativePlanOptions,
 ): Promise<NativePlan> {
-  const listing = await new SourceTree(store, [folder], exclude).list(signal)
+  const tree = new SourceTree(store, [folder], exclude)
+  const listing = await tree.list(signal)
   const project = await projectOf(store, listing, folder)
   if (project === undefined) return { facts: {}, missing: [], unbuilt: [] }
 
   const top = store.nameOf(folder)
-  const isExcluded = exclusionOf(exclude)
+  const isExcluded = exclusionOf(tree.portablePatterns())
   const files = new Map<Package, readonly SourceEntry[]>()
   for (const one of layOut(project, top, (_, path) => isExcluded(path)).places.keys()) {
     files.set(one, await entriesOf(store, one, signal))

@@ -6,6 +6,7 @@ import type { AsideSummary, MachineState } from '../../../../protocol/files/mach
 import { PROBATION_MS_MAX, type Stage, TURN_MAX } from '../../../../protocol/files/releases.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import type { VersionFacts } from '../../../../protocol/updates/facts.ts'
+import { checkPatterns } from '../../files/exclude-patterns.ts'
 import type { ReadProgress } from '../../files/source-reader.ts'
 import {
   checkInteger,
@@ -16,6 +17,7 @@ import {
   type OptionNames,
   UsageError,
 } from '../../kit.ts'
+import { checkFacts } from './version-facts.ts'
 
 /** How a version reaches the machines. */
 export interface RolloutOptions {
@@ -51,7 +53,7 @@ export interface DeployOptions extends RolloutOptions {
    * with the option `packages` of updates().
    */
   readonly packages?: boolean | undefined
-  /** What the version tells the updaters, in its file `.lyre-facts.json`. Default: nothing. */
+  /** What the version tells the updaters, in its file `.lyre-facts.json`. Lyre adds to it. */
   readonly facts?: VersionFacts | undefined
   /** Called while the files are read. */
   readonly onProgress?: ((progress: ReadProgress) => void) | undefined
@@ -139,6 +141,8 @@ export function checkOptions(options: DeployOptions): void {
   checkInteger('batch', batch, { min: 1, max: TURN_MAX })
   checkNumber('waitMs', waitMs, { min: 1, max: PROBATION_MS_MAX })
   checkSignal(signal)
+  checkPatterns(options.exclude)
+  checkFacts(options.facts)
   checkType('packages', options.packages, 'boolean')
   for (const key of ['onRollout', 'onProgress'] as const) checkType(key, options[key], 'function')
   for (const key of ['expect', 'data', 'notData'] as const) {

@@ -2,6 +2,7 @@
 
 import { decodeManifest, type Manifest, PIECE_BYTES } from '../../../../protocol/files/files.ts'
 import { isData } from '../../../../protocol/files/releases.ts'
+import type { VersionFacts } from '../../../../protocol/updates/facts.ts'
 import { listOf } from '../../files/display-names.ts'
 import { relativeTo } from '../../files/exclude-patterns.ts'
 import type { FileStore } from '../../files/file-store.ts'
@@ -9,8 +10,10 @@ import type { Snapshot, Sources } from '../../files/source-reader.ts'
 import { type Listing, SourceTree } from '../../files/source-tree.ts'
 import { UsageError } from '../../kit.ts'
 import type { DeployOptions } from './options.ts'
-import { isAboutPackages, withPackages } from './packages.ts'
-import { withFacts } from './version-facts.ts'
+import { withPackages } from './packages.ts'
+import { withRunnableScripts } from './scripts.ts'
+import { withFacts, withPrivate } from './version-facts.ts'
+import { patternWarningsOf, shippingWarnings } from './version-review.ts'
 
 /** How much of the files is cached in memory, so that a rebuild during the rollout does no harm. The rest is reread and verified. */
 const KEPT_BYTES_MAX = 268_435_456
@@ -22,8 +25,9 @@ export interface FolderSnapshot extends Pick<Snapshot, 'manifest' | 'version' | 
   /** The data paths, in the form that a release uses. */
   readonly data: readonly string[]
   readonly notData: readonly string[]
-  /** Warnings about `exclude` patterns that may not match what the user meant. */
-  readonly patternWarnings: readonly string[]
+  readonly facts: VersionFacts
+  /** About patterns that may not match what the user meant, and entries that should not travel. */
+  readonly warnings: readonly string[]
 }
 
 /**
@@ -37,20 +41,26 @@ export async function takeSnapshot(
   options: DeployOptions & { readonly folder: string },
 ): Promise<FolderSnapshot> {
   const { folder, signal, packages, exclude = [] } = options
+  const name = store.nameOf(folder)
   const tree = new SourceTree(store, [folder], exclude)
-  const scan = async (): Promise<Listing> => {
-    const own = await tree.list(signal)
-    const all = packages ? await withPackages(store, own, options) : own
-    return withFacts(all, store.nameOf(folder), options.facts)
-  }
-  const [name, listing] = [store.nameOf(folder), await scan()]
-  if (listing.get(name)?.kind === 'file') {
+  const own = await tree.list(signal)
+  if (own.get(name)?.kind === 'file') {
     throw new UsageError(`${folder} is a file: deploy the folder that it is in`)
   }
-  const patternWarnings = tree.patternWarnings(
-    (pattern) => packages !== false && isAboutPackages(pattern),
-  )
-  const reading = await sources.read(listing, options)
+  const packing = { ...options, exclude: tree.portablePatterns() }
+  const pack = async (entries: Listing): Promise<Listing> =>
+    packages ? await withPackages(store, entries, packing) : entries
+  const listing = await pack(own)
+  const warnings = [
+    ...(await patternWarningsOf(store, tree, own, options)),
+    ...shippingWarnings(own),
+  ]
+
+  // Without packages, the modes travel as they are, if this computer has any.
+  const keepsModes = !packages && store.disk.path.sep === '/'
+  const facts = keepsModes ? { ...options.facts } : withPrivate(store, own, options.facts)
+  const runnable = keepsModes ? listing : await withRunnableScripts(store, listing)
+  const reading = await sources.read(withFacts(runnable, name, facts), options)
   const refuseChange = (changed: string | undefined): void => {
     if (changed === undefined) return
     throw new UsageError(
@@ -70,7 +80,7 @@ export async function takeSnapshot(
     bytes += piece?.length ?? 0
     kept.push(piece)
   }
-  refuseChange(firstDifference(listing, await scan()))
+  refuseChange(firstDifference(listing, await pack(await tree.list(signal))))
   const pathsOf = (typed: readonly string[] = []): Promise<string[]> =>
     Promise.all(typed.map((path) => dataPathOf(store, folder, path)))
   const [data, notData] = [await pathsOf(options.data), await pathsOf(options.notData)]
@@ -84,7 +94,8 @@ export async function takeSnapshot(
     read,
     data,
     notData,
-    patternWarnings,
+    facts,
+    warnings,
   }
 }
 

@@ -6,8 +6,9 @@ import { type Listing, type SourceEntry, SourceTree } from '../../files/source-t
 import { UsageError } from '../../kit.ts'
 import type { DeployOptions } from './options.ts'
 import { withPackages } from './packages.ts'
+import { withRunnableScripts } from './scripts.ts'
 import { refuseIncomplete } from './snapshot.ts'
-import { withFacts } from './version-facts.ts'
+import { checkFacts, withFacts, withPrivate } from './version-facts.ts'
 
 /** A file, folder or link of a version. */
 export type VersionEntry = {
@@ -18,7 +19,7 @@ export type VersionEntry = {
       readonly kind: 'file'
       /** Where it is on this machine. */
       readonly path: string
-      /** The content of the file that the option `facts` adds. Its `path` is empty. */
+      /** The content of a converted script, or of the file that `facts` adds with no `path`. */
       readonly text?: string
       readonly bytes: number
       readonly mode: number
@@ -60,12 +61,21 @@ export async function listInstalled(
   folder: string,
   { exclude, facts, signal }: Pick<DeployOptions, 'exclude' | 'facts' | 'signal'>,
 ): Promise<Listing> {
-  const own = await new SourceTree(store, [folder], exclude).list(signal)
+  checkFacts(facts)
+  const tree = new SourceTree(store, [folder], exclude)
+  const own = await tree.list(signal)
   if (own.get(store.nameOf(folder))?.kind === 'file') {
     throw new UsageError(`${folder} is a file: name the folder that it is in`)
   }
-  const packed = await withPackages(store, own, { folder, exclude, facts, signal })
-  const entries = [...withFacts(packed, store.nameOf(folder), facts).values()]
+  const packed = await withPackages(store, own, {
+    folder,
+    exclude: tree.portablePatterns(),
+    facts,
+    signal,
+  })
+  const runnable = await withRunnableScripts(store, packed)
+  const stated = facts && withPrivate(store, own, facts)
+  const entries = [...withFacts(runnable, store.nameOf(folder), stated).values()]
   const all = (kind: SourceEntry['kind']): SourceEntry[] =>
     entries.filter((entry) => entry.kind === kind)
   const links = all('link').map((link) => ({ target: '', ...link }))

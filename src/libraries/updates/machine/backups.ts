@@ -1,5 +1,6 @@
 // The backup folder `aside`, for local entries that are not part of the visible version. Nothing there is overwritten or deleted.
 // A carried entry (a local file from before the first deploy) moves back when the visible version no longer ships its name.
+// The other entries of the previous version move back in a rollback to that version.
 
 import type { Move, Mover } from './file-mover.ts'
 import {
@@ -18,7 +19,12 @@ import type { PutAside } from './options.ts'
 import type { ReleaseFolder } from './release-folder.ts'
 
 /** The file that records the backup location of each carried entry that a shipped entry has displaced. */
-const DISPLACED = 'displaced.json'
+export const DISPLACED = 'displaced.json'
+
+/** The file that records the backup locations of a release folder's other local entries. */
+export function backupListOf(releaseFolder: string): string {
+  return `${releaseFolder}.backups`
+}
 
 /** The reasons that are reported for entries that were backed up, or could not be moved. */
 export const REASONS = {
@@ -65,30 +71,32 @@ export class Backups {
 
   /**
    * Moves entries of a release folder to `aside`, and leaves symlinks for a program that still runs in that folder.
-   * @param isDisplaced whether to record an entry, so that putBack() can restore it later.
+   * @param listOf the file in which to record an entry, so that putBack() can restore it later.
    * @returns the names that cannot move.
    */
   async takeFrom(
     releaseFolder: string,
     names: readonly string[],
     reasonOf: (name: string) => string,
-    isDisplaced: (name: string) => boolean,
+    listOf: (name: string) => string | undefined,
   ): Promise<string[]> {
     const root = this.#root
     const moves = new Map<string, Move>()
-    const displaced: [string, string][] = []
+    const lists = new Map<string, Map<string, string>>()
     for (const name of names) {
       const place = await this.#findPlace(releaseFolder, name)
-      if (isDisplaced(name)) displaced.push([name, place])
+      const list = listOf(name)
+      if (list !== undefined) {
+        const places = lists.get(list) ?? (await this.#readPlaces(list))
+        lists.set(list, places.set(name, place))
+      }
       moves.set(name, {
         from: root.at(releaseFolder, name),
         to: root.at(place, name),
         link: linkTo(place, name),
       })
     }
-    if (displaced.length > 0) {
-      await this.#writeDisplaced(new Map([...(await this.#readDisplaced()), ...displaced]))
-    }
+    for (const [list, places] of lists) await this.#writePlaces(list, places)
     const errors = await this.#mover.moveAll([...moves.values()])
     for (const [name, move] of moves) {
       if (errors.has(move)) root.bestEffort.fail(`put aside ${move.from}`, errors.get(move))
@@ -99,7 +107,7 @@ export class Backups {
 
   /** Moves displaced entries back into the visible release folder once their names are free, and reports those that cannot move. */
   async putBack(visible: ReleaseFolder, isData: (name: string) => boolean): Promise<void> {
-    const displaced = await this.#readDisplaced()
+    const displaced = await this.#readPlaces(DISPLACED)
     const count = displaced.size
     for (const [name, place] of displaced) {
       if (visible.isShipped(name) || isData(name)) continue
@@ -108,7 +116,36 @@ export class Backups {
       if (await this.#root.bestEffort.attempt(`bring back ${path}`, moving)) displaced.delete(name)
       else this.#unreported.push({ name, path, reason: REASONS.notBack })
     }
-    if (displaced.size < count) await this.#writeDisplaced(displaced)
+    if (displaced.size < count) await this.#writePlaces(DISPLACED, displaced)
+    await this.#restoreOwn(visible, isData)
+  }
+
+  /** Restores the local entries that the visible version had when another one replaced it. */
+  async #restoreOwn(visible: ReleaseFolder, isData: (name: string) => boolean): Promise<void> {
+    const root = this.#root
+    const list = backupListOf(visible.name)
+    const places = await this.#readPlaces(list)
+    const restore = async (name: string, place: string): Promise<boolean> => {
+      const isFile = (await root.store.stat(root.at(place, name)))?.kind === 'file'
+      const path = visible.pathOf(name)
+      // A changed file replaces the shipped one, whose original stays.
+      if (
+        isFile &&
+        (await visible.inspector.stat(name))?.kind === 'file' &&
+        (await visible.isUnchanged(name))
+      ) {
+        await changeFolder(root.disk, root.disk.path.dirname(path), () => root.disk.unlink(path))
+      }
+      return await this.#moveBack(name, place, visible)
+    }
+
+    for (const [name, place] of places) {
+      if (isData(name)) continue
+      const path = root.at(place, name)
+      if (await root.bestEffort.attempt(`bring back ${path}`, restore(name, place))) continue
+      this.#unreported.push({ name, path, reason: REASONS.notBack })
+    }
+    if (places.size > 0) await root.store.remove(root.at(list))
   }
 
   /**
@@ -149,8 +186,8 @@ export class Backups {
     return true
   }
 
-  async #readDisplaced(): Promise<Map<string, string>> {
-    const list = await readList<[string, string]>(this.#root.disk, this.#root.at(DISPLACED))
+  async #readPlaces(file: string): Promise<Map<string, string>> {
+    const list = await readList<[string, string]>(this.#root.disk, this.#root.at(file))
     return new Map(
       list.filter(
         (one) => Array.isArray(one) && [one[0], one[1]].every((text) => typeof text === 'string'),
@@ -158,11 +195,11 @@ export class Backups {
     )
   }
 
-  async #writeDisplaced(displaced: ReadonlyMap<string, string>): Promise<void> {
+  async #writePlaces(file: string, places: ReadonlyMap<string, string>): Promise<void> {
     const { disk, path } = this.#root
-    const [file, tempPath] = [this.#root.at(DISPLACED), this.#root.at(`${DISPLACED}.new`)]
-    await disk.writeFile(tempPath, JSON.stringify([...displaced]), { mode: 0o600, flush: true })
-    await disk.rename(tempPath, file)
+    const tempPath = this.#root.at(`${DISPLACED}.new`)
+    await disk.writeFile(tempPath, JSON.stringify([...places]), { mode: 0o600, flush: true })
+    await disk.rename(tempPath, this.#root.at(file))
     await disk.sync(path)
   }
 

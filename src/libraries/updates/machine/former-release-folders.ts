@@ -1,7 +1,7 @@
 // Cleans up inactive release folders: moves their local entries to `aside`, and deletes a folder once no program runs from it.
 
 import { UsageError } from '../../kit.ts'
-import { type Backups, REASONS } from './backups.ts'
+import { type Backups, backupListOf, DISPLACED, REASONS } from './backups.ts'
 import {
   changeFolder,
   databaseOf,
@@ -21,6 +21,14 @@ const RELEASE_FOLDER = /^(?:[\da-f]{16}|found)(?:\.\d+)?$/
 const USERS = `${OWN_PREFIX}users`
 /** How many deleted release folders remain as symlinks to `current`, for programs that still use them but do not show in /proc. */
 const REDIRECTS_MAX = 8
+
+/** What decides the fate of the local entries in a former release folder. */
+interface Cleaning {
+  readonly data: DataPaths
+  readonly carried: DataPaths
+  /** Whether a rollback to this version brings them back. */
+  readonly isRestorable: boolean
+}
 
 /** The release folders of an install root, apart from the visible one. */
 export class FormerReleaseFolders {
@@ -71,7 +79,7 @@ export class FormerReleaseFolders {
   async clean(
     releaseFolder: ReleaseFolder,
     visible: ReleaseFolder | undefined,
-    { data, carried }: { readonly data: DataPaths; readonly carried: DataPaths },
+    { data, carried, isRestorable }: Cleaning,
     removes: boolean,
   ): Promise<void> {
     const root = this.#root
@@ -87,9 +95,11 @@ export class FormerReleaseFolders {
       if (releaseFolder.isShipped(name)) return REASONS.changed
       return visible?.isShipped(name) ? REASONS.inTheWay : REASONS.leftOver
     }
-    const isDisplaced = (name: string): boolean =>
-      carried.has(name) && reasonOf(name) === REASONS.inTheWay
-    const unmoved = await this.#backups.takeFrom(releaseFolder.name, names, reasonOf, isDisplaced)
+    const listOf = (name: string): string | undefined => {
+      if (carried.has(name) && reasonOf(name) === REASONS.inTheWay) return DISPLACED
+      return isRestorable && !data.has(name) ? backupListOf(releaseFolder.name) : undefined
+    }
+    const unmoved = await this.#backups.takeFrom(releaseFolder.name, names, reasonOf, listOf)
     for (const name of unmoved) this.#backups.reportStuck(name, releaseFolder.pathOf(name))
     const stuck = [...anchored, ...unmoved]
     if (!removes) return

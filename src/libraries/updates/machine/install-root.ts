@@ -6,6 +6,7 @@
 //   TO/.lyre-MARK/ID/app/...            the release folder from which the program runs
 //   TO/.lyre-MARK/ID.original/app/...   the version as it was published
 //   TO/.lyre-MARK/ID.manifest
+//   TO/.lyre-MARK/ID.backups            the backup locations of what a rollback to ID restores
 //   TO/.lyre-MARK/data/app/...          the data of the application, to which each release folder has links
 //   TO/.lyre-MARK/aside/ID/app/...      backups of local files that were in the way or left over
 //   TO/.lyre-MARK/displaced.json        the backup locations of carried local files that shipped ones displaced

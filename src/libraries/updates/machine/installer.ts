@@ -65,7 +65,7 @@ export class Installer {
   constructor(context: InstallerContext, versions: VersionStore, state: UpdateState) {
     this.#context = context
     this.#versions = versions
-    this.#releaseFolders = new ReleaseFolders(versions, (ms) => this.#pause(ms))
+    this.#releaseFolders = new ReleaseFolders(versions, (ms) => this.#pause(ms), context.options)
     this.#signal = context.signal
     this.#state = state
   }
@@ -212,6 +212,7 @@ export class Installer {
         current: current ?? (found.length > 0 ? FOUND : undefined),
         data: unlessEmpty(plan.shared.paths),
         carried: unlessEmpty(plan.carried.paths),
+        exclude: unlessEmpty(plan.excluded.patterns),
         inherits: version.release ? undefined : before.inherits,
         pending: { kind: 'trial', version, attempts: 1, leftOut, data, needs },
       }

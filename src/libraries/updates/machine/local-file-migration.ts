@@ -2,6 +2,7 @@
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { isWithin } from '../../files/receiving/name-checks.ts'
+import type { ExcludedPaths } from '../excluded-paths.ts'
 import { type Backups, REASONS } from './backups.ts'
 import type { Move, Mover } from './file-mover.ts'
 import {
@@ -25,6 +26,7 @@ export interface Migration {
   /** The entries of the kind `kept` in LOCAL_RULES, including everything below them. */
   readonly kept: ReadonlySet<string>
   readonly carried: DataPaths
+  readonly excluded: ExcludedPaths
   readonly kind: SwitchKind
 }
 
@@ -59,11 +61,16 @@ export class LocalFiles {
 
   /** Finds the files to move. It is a separate step, because it takes much longer than moving them. */
   async find(): Promise<void> {
-    const { from, to, kept, carried, kind } = this.#migration
+    const { from, to, kept, carried, excluded, kind } = this.#migration
     const isSelective = LOCAL_RULES.added[kind] === 'stays'
-    if (isSelective && kept.size + carried.names.size === 0) return
+    if (isSelective && kept.size + carried.names.size === 0 && excluded.isEmpty) return
+    // A pattern can match at any depth of a folder that does not move as a whole.
+    const mayHoldExcluded = (name: string): boolean =>
+      !excluded.isEmpty && !excluded.has(name, true) && !carried.has(name) && !isWithin(name, kept)
     const { locals } = await from.scan({
-      enters: (name) => (isSelective && carried.isAbove(name)) || to.inspector.isFolder(name),
+      enters: (name) =>
+        (isSelective && (carried.isAbove(name) || mayHoldExcluded(name))) ||
+        to.inspector.isFolder(name),
       isKept: (name) => isWithin(name, kept),
       isQuick: true,
     })
@@ -97,21 +104,21 @@ export class LocalFiles {
     return (await this.#root.store.stat(this.#migration.from.pathOf(name)))?.kind !== 'folder'
   }
 
-  async #kindOf(name: string): Promise<EntryKind> {
-    const { from, to, data, kept, carried } = this.#migration
+  async #kindOf(name: string, isFile: boolean): Promise<EntryKind> {
+    const { from, to, data, kept, carried, excluded } = this.#migration
     if (data.has(name)) return 'data'
     if (isWithin(name, kept)) return 'kept'
     if (to.isShipped(name)) return 'shadowed'
     if (!(await to.inspector.isFolder(parentOf(name))) && (await from.isCache(name))) return 'cache'
     if (from.isShipped(name)) return 'changed'
-    return carried.has(name) ? 'carried' : 'added'
+    return carried.has(name) || excluded.has(name, !isFile) ? 'carried' : 'added'
   }
 
   /** Whether LOCAL_RULES moves an entry, and the other release folder has no newer one of that name. */
   async #shouldMove({ name, stats }: LocalEntry): Promise<boolean> {
     const { disk } = this.#root
     const { to, kind } = this.#migration
-    if (LOCAL_RULES[await this.#kindOf(name)][kind] === 'stays') return false
+    if (LOCAL_RULES[await this.#kindOf(name, stats.isFile())][kind] === 'stays') return false
     const database = stats.isFile() ? databaseOf(name) : undefined
     if (database && (await to.inspector.stat(database))?.kind === 'file') return false
     const there = await orAbsent(disk.lstat(to.pathOf(name)))

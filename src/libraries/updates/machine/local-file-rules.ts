@@ -11,7 +11,7 @@ export type SwitchKind = 'deploy' | 'share' | 'rollback'
 export const LOCAL_RULES = {
   /** An entry at a data path, which all versions share. */
   data: { deploy: 'stays', share: 'stays', rollback: 'stays' },
-  /** An entry that the publisher could not offer, or a shipped database that was changed. */
+  /** An entry that the publisher could not offer, or one of `moved` in the plan. */
   kept: { deploy: 'moves', share: 'moves', rollback: 'moves' },
   /** An entry whose name the newly active version ships. */
   shadowed: { deploy: 'stays', share: 'stays', rollback: 'stays' },
@@ -19,7 +19,7 @@ export const LOCAL_RULES = {
   cache: { deploy: 'stays', share: 'stays', rollback: 'stays' },
   /** A shipped file that was changed on the machine. */
   changed: { deploy: 'stays', share: 'moves', rollback: 'stays' },
-  /** An entry that existed before the first deploy. */
+  /** An entry that existed before the first deploy, a `.env`, or one at an excluded path. */
   carried: { deploy: 'moves', share: 'moves', rollback: 'moves' },
   /** An entry that the application or the operator has added. */
   added: { deploy: 'stays', share: 'moves', rollback: 'moves' },

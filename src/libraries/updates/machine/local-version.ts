@@ -37,6 +37,8 @@ export interface InstallVersionOptions {
   readonly name?: string | undefined
   /** A result of signVersion(). In a network with device keys, a rollback can return only to a signed version. */
   readonly signature?: Proof | undefined
+  /** As in updates(). */
+  readonly programGid?: number | undefined
 }
 
 /** The names of all options. */
@@ -45,6 +47,7 @@ export const INSTALL_OPTIONS: OptionNames<InstallVersionOptions> = {
   group: true,
   name: true,
   signature: true,
+  programGid: true,
 }
 
 /** The active version after installVersion(). */
@@ -84,7 +87,7 @@ export async function installFolder(
   }
   const putAside: PutAside[] = []
   const context = {
-    options: { to, overwrite: true },
+    options: { to, overwrite: true, programGid: options.programGid },
     signal: new AbortController().signal,
     pause: (ms: number) => new Promise<void>((resolve) => schedule(ms, resolve)),
     report(state: Update['state'], _?: Error, entries: readonly PutAside[] = []): void {

@@ -18,8 +18,14 @@ import {
   type Stop,
 } from '../../../../protocol/files/machine-status.ts'
 import { KNOWN_FACTS } from '../../../../protocol/updates/facts.ts'
+import { isEnvFile } from '../../../../protocol/updates/project-files.ts'
 import { isUnauthorized } from '../../../../protocol/updates/update-choice.ts'
-import { idOf, type UpdateState, type Version } from '../../../../protocol/updates/update-state.ts'
+import {
+  idOf,
+  type UpdateState,
+  unlessEmpty,
+  type Version,
+} from '../../../../protocol/updates/update-state.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import type { FilesHub } from '../../files/hub.ts'
 import type { Holding } from '../../files/served-version.ts'
@@ -27,6 +33,12 @@ import { type Scope, UsageError } from '../../kit.ts'
 import type { VersionStore } from './version-store.ts'
 
 type Size = Omit<KeptVersion, 'at'>
+
+/** What is announced of a manifest. */
+interface Summary {
+  readonly size: Size
+  readonly envFiles: readonly string[]
+}
 
 /** The dependencies of a MachineAnnouncer. */
 export interface AnnouncerContext {
@@ -42,8 +54,8 @@ export class MachineAnnouncer {
   readonly #context: AnnouncerContext
   readonly #versions: VersionStore
   readonly #place: number
-  /** The sizes of the current and the previous version, by id. */
-  #sizes = new Map<string, Size>()
+  /** The summaries of the current and the previous version, by id. */
+  #summaries = new Map<string, Summary>()
   #holding: Holding | undefined
   #announced: { readonly key: string; readonly text: string } | undefined
 
@@ -62,15 +74,17 @@ export class MachineAnnouncer {
   async serve(state: UpdateState): Promise<void> {
     const { key, name, from, current, previous } = state
     const { hub, scope } = this.#context
-    const sizes = new Map<string, Size>()
+    const summaries = new Map<string, Summary>()
     for (const version of [current, previous]) {
-      const size =
-        version && (this.#sizes.get(version.id) ?? (await this.#attempt(this.#sizeOf(version))))
-      if (size !== undefined) sizes.set(size.id, size)
+      const summary =
+        version &&
+        (this.#summaries.get(version.id) ?? (await this.#attempt(this.#summarize(version))))
+      if (summary !== undefined) summaries.set(summary.size.id, summary)
     }
-    this.#sizes = sizes
+    this.#summaries = summaries
     if (key !== this.#holding?.key) this.#withdraw()
-    const [size, own] = [current && sizes.get(current.id), hub.own(key)]
+    const size = current && summaries.get(current.id)?.size
+    const own = hub.own(key)
     if (current === undefined || size === undefined || hub.isSource(key)) return
     if (current.isLocal || isUnauthorized(hub, state, current)) return
     if (own?.id === current.id && own.release?.mark === current.release?.mark) return
@@ -106,7 +120,7 @@ export class MachineAnnouncer {
       // An installed version has no stage, because the other machines may never have run it.
       const hasStage = version !== state.offered && !version.isLocal
       return {
-        ...(this.#sizes.get(id) ?? { id, ...none, plain }),
+        ...(this.#summaries.get(id)?.size ?? { id, ...none, plain }),
         at: version.at,
         proof: version.signed ?? version.proof,
         stage: hasStage ? (version.release?.stage ?? 'open') : undefined,
@@ -127,6 +141,7 @@ export class MachineAnnouncer {
       data: state.data,
       floor: hub.signatures.floorOf(state.name, 'update', state.proofs),
       obeys: KNOWN_FACTS,
+      envFiles: unlessEmpty(this.#summaries.get(state.current?.id ?? '')?.envFiles ?? []),
     })
     const announced = { key: machineKey(this.#place, group), text: JSON.stringify(value) }
     if (announced.text === this.#announced?.text) return
@@ -143,15 +158,16 @@ export class MachineAnnouncer {
     this.#holding = undefined
   }
 
-  async #sizeOf(version: Version): Promise<Size | undefined> {
+  async #summarize(version: Version): Promise<Summary | undefined> {
     const encoded = await this.#versions.manifestOf(version)
     if (encoded === undefined) return undefined
     const manifest = decodeManifest(encoded)
     const size = { id: version.id, ...sizeOf(manifest.files) }
-    if (manifest.isPlain) return size
+    const envFiles = manifest.files.map(({ name }) => name).filter(isEnvFile)
+    if (manifest.isPlain) return { size, envFiles }
     const plain = plainManifestIn(encoded)
     const id = bytesToId(this.#context.store.hash(plain))
-    return { ...size, plain: { id, ...sizeOf(decodeManifest(plain).files) } }
+    return { size: { ...size, plain: { id, ...sizeOf(decodeManifest(plain).files) } }, envFiles }
   }
 }
 

@@ -6,13 +6,13 @@
 // Spec: facts.md.
 
 import { foldersOf } from '../../../../protocol/files/file-names.ts'
-import { type Manifest, PIECE_BYTES } from '../../../../protocol/files/files.ts'
-import { decodeFacts, FACTS_FILE } from '../../../../protocol/updates/facts.ts'
+import type { Manifest } from '../../../../protocol/files/files.ts'
 import { packageNameOf } from '../../../../protocol/updates/native-packages.ts'
 import { isWithin } from '../../files/receiving/name-checks.ts'
 import type { EntryState } from '../../files/receiving/write-record.ts'
 import { USUAL_MODES } from './fs-helpers.ts'
 import type { InstallRoot } from './install-root.ts'
+import { factsIn } from './pristine-copies.ts'
 
 /** How a version gets its native packages on this machine. Names begin with the top folder. */
 export interface NativeBuilds {
@@ -31,9 +31,7 @@ export async function findBuilds(
   { files }: Manifest,
 ): Promise<NativeBuilds> {
   const [top] = files[0]?.name.split('/') ?? []
-  const file = files.find(({ name }) => name === `${top}/${FACTS_FILE}`)
-  const content = file && (await store.read(store.join(originals, file.name), 0, PIECE_BYTES))
-  const { native = [], optionalAddons = [] } = content ? decodeFacts(content) : {}
+  const { native = [], optionalAddons = [] } = await factsIn(store, originals, { files })
 
   const links = new Map<string, string>()
   const needless = [...optionalAddons]

@@ -33,6 +33,11 @@ export interface UpdateOptions extends Pick<FetchOptions, 'to' | 'overwrite' | '
   readonly packages?: boolean | readonly string[] | undefined
   /** What this machine tells each deploy about the installation of one application. */
   readonly installation?: InstallationFacts | undefined
+  /**
+   * The Unix group of the programs. Only it and this user can read a version's private files.
+   * Default: the files get their published modes.
+   */
+  readonly programGid?: number | undefined
   /** Called at each step. Without it, a failure is the `warning` `offer-failed`. */
   readonly onUpdate?: ((update: Update) => void) | undefined
   readonly onProgress?: ((progress: FetchProgress, offer: Offer) => void) | undefined
@@ -50,6 +55,7 @@ export const UPDATE_OPTIONS: OptionNames<UpdateOptions> = {
   probationMs: true,
   packages: true,
   installation: true,
+  programGid: true,
   onUpdate: true,
   onProgress: true,
 }

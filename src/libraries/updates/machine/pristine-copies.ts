@@ -1,6 +1,7 @@
 // Pristine copies ("originals") of published versions, which are served to peers. No program runs from them, so they can share hard links.
 
 import { concatenate } from '../../../../protocol/base/bytes.ts'
+import { JSON_BYTES_MAX } from '../../../../protocol/base/json-size.ts'
 import { sortOutPlain } from '../../../../protocol/files/file-names.ts'
 import {
   bytesToId,
@@ -14,7 +15,10 @@ import {
 } from '../../../../protocol/files/files.ts'
 import { PieceSet } from '../../../../protocol/files/piece-set.ts'
 import { PieceTable } from '../../../../protocol/files/piece-table.ts'
+import { decodeFacts, FACTS_FILE, type VersionFacts } from '../../../../protocol/updates/facts.ts'
+import { innerName } from '../../../../protocol/updates/project-files.ts'
 import { nameOf, type Version } from '../../../../protocol/updates/update-state.ts'
+import type { FileStore } from '../../files/file-store.ts'
 import { type EntryState, WriteRecord } from '../../files/receiving/write-record.ts'
 import type { Holding } from '../../files/served-version.ts'
 import { forEachAtOnce } from '../../kit.ts'
@@ -23,6 +27,17 @@ import { type InstallRoot, placeOf } from './install-root.ts'
 
 /** The part of a served version (Holding) that comes from the disk. */
 export type Served = Pick<Holding, 'manifest' | 'held' | 'read' | 'release'>
+
+/** The facts of a version that has been fetched into the folder `originals`. */
+export async function factsIn(
+  store: FileStore,
+  originals: string,
+  { files }: Pick<Manifest, 'files'>,
+): Promise<VersionFacts> {
+  const file = files.find(({ name }) => innerName(name) === FACTS_FILE)
+  if (file === undefined || file.bytes > JSON_BYTES_MAX) return {}
+  return decodeFacts(await store.disk.readFile(store.join(originals, file.name)))
+}
 
 /** The originals and manifests in an install root. A version that an earlier Lyre has installed has neither. */
 export class Originals {

@@ -104,6 +104,7 @@ export async function buildReleaseFolder(
     if (isWithin(name, leftOut)) releaseFolder.record.adopt(outgoing.record, name)
   }
   await releaseFolder.record.save()
+  await plan.privateFiles.protect(disk, releaseFolder, plan.shipped)
   await ReleaseFolder.writeCopies(store, folder, copies)
   for (const [path, mode] of [...lateModes].reverse()) {
     if (mode & OWNER_READS) await attributes.set(path, { mode })

@@ -17,6 +17,7 @@ import {
 import { inTheWay } from '../../files/receiving/entry-failures.ts'
 import { recordName } from '../../files/receiving/write-record.ts'
 import { codeOf, UsageError } from '../../kit.ts'
+import { ExcludedPaths } from '../excluded-paths.ts'
 import { Backups, REASONS } from './backups.ts'
 import { pinOutwardLinks } from './external-symlinks.ts'
 import { Mover } from './file-mover.ts'
@@ -26,7 +27,9 @@ import type { InstallRoot } from './install-root.ts'
 import { LocalFiles, type Migration } from './local-file-migration.ts'
 import { switchKindOf } from './local-file-rules.ts'
 import { findBuilds } from './native-builds.ts'
-import type { PutAside } from './options.ts'
+import type { PutAside, UpdateOptions } from './options.ts'
+import { factsIn } from './pristine-copies.ts'
+import { PrivateFiles } from './private-files.ts'
 import { listPrograms, type Program } from './process-list.ts'
 import { ReleaseFolder } from './release-folder.ts'
 import { buildReleaseFolder, restoreReleaseFolder } from './release-folder-builder.ts'
@@ -35,15 +38,18 @@ import { findStaleProgram } from './stale-processes.ts'
 import { type Plan, planReleaseFolder } from './update-plan.ts'
 import type { VersionStore } from './version-store.ts'
 
-/** Matches the link, the originals and the manifest of a version. */
-const VERSION_FILE = /^([\da-f]{16}|found)\.(?:link|original|manifest)$/
+/** Matches the link, the originals, the manifest and the list of backups of a version. */
+const VERSION_FILE = /^([\da-f]{16}|found)\.(?:link|original|manifest|backups)$/
 /** Matches temporary files and folders, which only Lyre writes into. */
 const TEMP_NAME = /^(?:[\da-f]{16}|found|\d+)(?:\.\d+)?\.(?:draft|seed)$/
 
 type Sides = Pick<Migration, 'from' | 'to' | 'kind'>
 
 /** The fields of a plan that a switch needs. The others are dropped, because they grow with the number of files. */
-export type PlanSummary = Pick<Plan, 'moved' | 'before' | 'data' | 'shared' | 'carried'>
+export type PlanSummary = Pick<
+  Plan,
+  'moved' | 'before' | 'data' | 'shared' | 'carried' | 'excluded'
+>
 
 /** A new version whose originals have been fetched. */
 export interface IncomingVersion {
@@ -63,8 +69,14 @@ export class ReleaseFolders {
   readonly #mover: Mover
   readonly #backups: Backups
   readonly #former: FormerReleaseFolders
+  readonly #options: UpdateOptions
 
-  constructor(versions: VersionStore, pause: (ms: number) => Promise<void>) {
+  constructor(
+    versions: VersionStore,
+    pause: (ms: number) => Promise<void>,
+    options: UpdateOptions,
+  ) {
+    this.#options = options
     this.#versions = versions
     this.#root = versions.root
     this.#mover = new Mover(this.#root.store, pause)
@@ -224,7 +236,13 @@ export class ReleaseFolders {
         outgoing,
         leftOut,
       })
-      await this.#sharedData(plan.data).prepareInitialData(outgoing, originals, manifest)
+      await this.#sharedData(plan.data).prepareInitialData(
+        outgoing,
+        originals,
+        plan.privateFiles.withModes(manifest),
+      )
+      // The outgoing version stays on the disk, and may have the same secrets with open modes.
+      await plan.privateFiles.protect(root.disk, outgoing, plan.shipped)
       for (const same of plan.same) copies.set(same, await outgoing.contentOf(same))
       const former = state.current ?? (incoming.found.length > 0 ? FOUND : undefined)
       if (former !== undefined && (copies.size > 0 || (await this.has(former)))) {
@@ -292,7 +310,9 @@ export class ReleaseFolders {
         this.#backups.putBack(to, (name) => data.has(name)),
       )
     }
-    const isWanted = (name: string): boolean => to.isShipped(name) || carried.has(name)
+    const excluded = new ExcludedPaths(state.exclude)
+    const isWanted = (name: string): boolean =>
+      to.isShipped(name) || carried.has(name) || excluded.has(name, true)
     await bestEffort.attempt(
       'make the links beside the data',
       this.#sharedData(data).addLinksToCurrent(to, isWanted),
@@ -324,7 +344,10 @@ export class ReleaseFolders {
     const programs = names.every((name) => kept.includes(name)) ? [] : await listPrograms(root.disk)
     for (const name of names) {
       const removes = !kept.includes(name) && !(await this.#former.isInUse(name, programs))
-      await root.bestEffort.attempt(`clean up ${root.at(name)}`, this.#clean(state, name, removes))
+      // A rollback restores what the version had at the switch, and no later damage to it.
+      const isRestorable = coming === undefined && namesOf(previous).includes(name)
+      const cleaning = this.#clean(state, name, { removes, isRestorable })
+      await root.bestEffort.attempt(`clean up ${root.at(name)}`, cleaning)
     }
     await this.#former.limitRedirects()
   }
@@ -335,7 +358,11 @@ export class ReleaseFolders {
     await bestEffort.attempt(`remove ${path}`, removeAll(disk, path))
   }
 
-  async #clean(state: UpdateState, name: string, removes: boolean): Promise<void> {
+  async #clean(
+    state: UpdateState,
+    name: string,
+    { removes, isRestorable }: { removes: boolean; isRestorable: boolean },
+  ): Promise<void> {
     const { current } = state
     const data = new DataPaths(state.data)
     const from = await this.#releaseFolderOf(name)
@@ -344,7 +371,12 @@ export class ReleaseFolders {
     const shared = this.#sharedData(data)
     if (to === undefined) await shared.gather(from, false)
     else await this.#collect(state, shared, { from, to, kind: switchKindOf(state) })
-    await this.#former.clean(from, to, { data, carried: new DataPaths(state.carried) }, removes)
+    await this.#former.clean(
+      from,
+      to,
+      { data, carried: new DataPaths(state.carried), isRestorable },
+      removes,
+    )
   }
 
   /** Moves files that a program has saved in a former release folder to the visible one. */
@@ -391,7 +423,14 @@ export class ReleaseFolders {
   #localFiles(state: UpdateState, sides: Sides): LocalFiles {
     const [data, carried] = [new DataPaths(state.data), new DataPaths(state.carried)]
     const kept = new Set(state.pending?.leftOut)
-    return new LocalFiles(this.#root, this.#mover, this.#backups, { ...sides, data, carried, kept })
+    const excluded = new ExcludedPaths(state.exclude)
+    return new LocalFiles(this.#root, this.#mover, this.#backups, {
+      ...sides,
+      data,
+      carried,
+      kept,
+      excluded,
+    })
   }
 
   async #plan(
@@ -402,6 +441,10 @@ export class ReleaseFolders {
     const { data = [], carried = [] } = state
     const { release } = incoming.version
     const originals = this.#versions.originals.folderOf(incoming.version)
+    const { installation, programGid } = this.#options
+    const facts = await factsIn(this.#root.store, originals, incoming.manifest)
+    // The machine's own patterns also count, because the publisher may not have heard of them.
+    const own = installation?.name === state.name ? installation.exclude : undefined
     return await planReleaseFolder(this.#root.store, {
       manifest: incoming.manifest,
       builds: await findBuilds(this.#root, originals, incoming.manifest),
@@ -411,6 +454,8 @@ export class ReleaseFolders {
       notData: release?.notData,
       carried,
       inherits: release !== undefined && carriesAll(state),
+      excluded: new ExcludedPaths([...(facts.exclude ?? []), ...(own ?? [])]),
+      privateFiles: new PrivateFiles(facts.private, programGid),
     })
   }
 
@@ -473,8 +518,8 @@ export class ReleaseFolders {
   }
 }
 
-function summaryOf({ moved, before, data, shared, carried }: Plan): PlanSummary {
-  return { moved, before, data, shared, carried }
+function summaryOf({ moved, before, data, shared, carried, excluded }: Plan): PlanSummary {
+  return { moved, before, data, shared, carried, excluded }
 }
 
 /** Rethrows the error of a rename, as a UsageError with advice if the folder can never be renamed. */

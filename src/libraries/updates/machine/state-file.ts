@@ -32,7 +32,7 @@ export function decodeState(text: string, path: string): UpdateState | undefined
     return undefined
   }
   const { version, key, name, from, current, previous, pending, offered, data, failed } = stored
-  const { retired, carried } = stored
+  const { retired, carried, exclude } = stored
   const repair = stored.needsStart === true && { needsStart: stored.needsStart }
   const inheritance = stored.inherits === true && { inherits: stored.inherits }
   if (typeof version === 'number' && version > FORMAT_VERSION) {
@@ -60,6 +60,7 @@ export function decodeState(text: string, path: string): UpdateState | undefined
         retired,
         carried,
         failed,
+        ...(Array.isArray(exclude) && { exclude: exclude.filter(isText) }),
         ...repair,
         ...inheritance,
         ...(stored.proofs && { proofs: readProofs(stored.proofs) }),

@@ -41,7 +41,7 @@ export async function tryVersion(
     const reason = await tryOnce(context, 'check', facts)
     const seconds = Math.round((clock.now() - startedAt) / 1_000)
     if (reason !== undefined) return `after ${seconds} s of probation: ${reason}`
-    if (leftMs <= CHECK_INTERVAL_MS) return undefined
+    if (Math.round(leftMs) <= CHECK_INTERVAL_MS) return undefined
   }
 }
 

@@ -1,13 +1,17 @@
 // Plans what happens to the local entries of the visible release folder in an update. It changes nothing.
 
+import { parentOf } from '../../../../protocol/files/file-names.ts'
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import { PieceTable } from '../../../../protocol/files/piece-table.ts'
+import { isEnvFile } from '../../../../protocol/updates/project-files.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { isWithin } from '../../files/receiving/name-checks.ts'
 import { type EntryState, fileStateOf } from '../../files/receiving/write-record.ts'
+import type { ExcludedPaths } from '../excluded-paths.ts'
 import { databaseOf, foldersAbove, orUnreachable } from './fs-helpers.ts'
 import { DATA } from './install-root.ts'
 import { type NativeBuilds, withBuilds } from './native-builds.ts'
+import type { PrivateFiles } from './private-files.ts'
 import type { LocalEntry, Ownership, ReleaseFolder } from './release-folder.ts'
 import { bareName, DataPaths } from './shared-data.ts'
 
@@ -28,11 +32,13 @@ export interface PlanInput {
   readonly carried: readonly string[]
   /** Whether all present local entries become carried, which means that they move along to each later version. */
   readonly inherits: boolean
+  readonly excluded: ExcludedPaths
+  readonly privateFiles: PrivateFiles
 }
 
 /** How the release folder of a version differs from its originals. */
-export interface Plan {
-  /** All entries of the version. */
+export interface Plan extends Pick<PlanInput, 'excluded' | 'privateFiles'> {
+  /** All entries of the version, except those at excluded paths. */
   readonly shipped: readonly EntryState[]
   /** The shipped entries that are written into the new release folder. */
   readonly written: readonly EntryState[]
@@ -40,7 +46,10 @@ export interface Plan {
   readonly former: ReadonlyMap<string, Ownership>
   /** Locally changed files and links that the new version does not change. They are copied into the new release folder. */
   readonly copied: readonly LocalEntry[]
-  /** Locally changed databases and folders that the new version does not change. They are moved, because a live copy could be corrupt. */
+  /**
+   * The shipped entries that move along: those at paths that are now excluded, and locally changed
+   * databases and folders that the new version does not change, whose copy could be corrupt.
+   */
   readonly moved: readonly string[]
   /** Local entries whose content already equals that in the new version. */
   readonly same: readonly string[]
@@ -57,10 +66,12 @@ export interface Plan {
 
 /** Compares the outgoing release folder with its write record, and with the incoming version. */
 export async function planReleaseFolder(store: FileStore, input: PlanInput): Promise<Plan> {
-  const { manifest, outgoing, inherits } = input
-  const shipped = withBuilds(statesOf(store, manifest, outgoing), input.builds.links)
+  const { manifest, outgoing, inherits, excluded, privateFiles } = input
+  const published = withBuilds(statesOf(store, manifest, outgoing), input.builds.links).filter(
+    ({ name, kind }) => !excluded.hasShipped(name, kind === 'folder'),
+  )
   const wanted = new Map<string, EntryState>()
-  for (const state of shipped) wanted.set(state.name, state)
+  for (const state of published) wanted.set(state.name, state)
   const leftOut = new Set(manifest.leftOut.map(({ name }) => name))
   const named = new DataPaths(input.named)
   const listed = new DataPaths([...input.data, ...named.paths])
@@ -68,6 +79,11 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
   const enters = (name: string): boolean =>
     wanted.get(name)?.kind === 'folder' || listed.isAbove(name)
   const { entries, locals, links } = await outgoing.scan({ enters })
+  const shipped = published.map((state) =>
+    state.kind === 'link'
+      ? state
+      : privateFiles.withMode(state, state.kind, entries.get(state.name)),
+  )
   // The entries that are new or changed in this version, and their parent folders.
   const renewed = new Set<string>()
   for (const { name, kind, content } of shipped) {
@@ -97,14 +113,14 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
       } else if (above.length > 0) {
         // The data is behind a symlink in place of a parent folder, so the symlink becomes a data path.
         if (listed.isAbove(name)) paths.push(name)
-        else if (inherits) carried.push(name)
+        else if (inherits || isOwnEnvFile(outgoing, name)) carried.push(name)
       }
     } else if (!renewed.has(name)) {
       if (await canCopy(store, outgoing, local)) copied.push(local)
       else moved.push(name)
     } else if ((await outgoing.inspector.compare(state, {})).verdict === 'blocked') {
       if (!yields) inTheWay.push(name)
-    } else if (isChanged) same.push(name)
+    } else if (isChanged && !isOwnEnvFile(outgoing, name)) same.push(name)
   }
   const data = new DataPaths(paths)
   const taken = new Set([...copied.map(({ name }) => name), ...moved])
@@ -117,14 +133,31 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
     written,
     former: entries,
     copied,
-    moved,
+    moved: [...moved, ...newlyExcluded(input, entries)],
     same,
     inTheWay,
     before,
     data,
     shared: new DataPaths([...before.paths, ...paths]),
     carried: new DataPaths(carried),
+    excluded,
+    privateFiles,
   }
+}
+
+/** Whether a local entry is a `.env` that was written on the machine. */
+function isOwnEnvFile(outgoing: ReleaseFolder, name: string): boolean {
+  return isEnvFile(name) && !outgoing.isShipped(name)
+}
+
+/** The outermost entries that the outgoing version has brought, and that are now the machine's. */
+function newlyExcluded({ outgoing, excluded }: PlanInput, entries: Plan['former']): string[] {
+  const names: string[] = []
+  for (const [name, { kind }] of entries) {
+    if (!excluded.hasShipped(name, kind === 'folder') || !outgoing.isShipped(name)) continue
+    if (!excluded.has(parentOf(name), true)) names.push(name)
+  }
+  return names
 }
 
 /** The entries of a manifest. Each comes after its folder. */

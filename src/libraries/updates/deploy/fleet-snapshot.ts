@@ -1,0 +1,68 @@
+// Reads a folder as the machines of a group need it: with its packages, and without their own paths.
+// Spec: facts.md.
+
+import { asksForPackages } from '../../../../protocol/files/machine-status.ts'
+import type { FileStore } from '../../files/file-store.ts'
+import { filesOf } from '../../files/hub.ts'
+import type { Sources } from '../../files/source-reader.ts'
+import { emitOfferWarning } from '../../files/warnings.ts'
+import { knownValues, type Scope } from '../../kit.ts'
+import { DeployHistory } from './deploy-history.ts'
+import { installationsOf, trustedAmong } from './installations.ts'
+import { describeExclusion, exclusionsOf, unknownExclusionWarnings } from './machine-paths.ts'
+import { checkNativePackages } from './native-check.ts'
+import type { DeployOptions } from './options.ts'
+import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
+import { oldUpdaterWarnings } from './version-facts.ts'
+
+interface Order extends DeployOptions {
+  readonly group: string
+  readonly name: string
+  readonly folder: string
+  /** A snapshot from before the machines were known. It is used if they ask for nothing. */
+  readonly early: FolderSnapshot | undefined
+}
+
+/** Takes the snapshot for the machines that are here, and emits its warnings. @throws UsageError */
+export async function snapshotForFleet(
+  store: FileStore,
+  sources: Sources,
+  scope: Scope,
+  order: Order,
+): Promise<FolderSnapshot> {
+  const { lyre, signal } = scope
+  const { group, name, expect } = order
+  const exclusions = exclusionsOf(trustedAmong(lyre, installationsOf(lyre, group, name), expect))
+  const machinePaths = [
+    ...(order.facts?.exclude ?? []),
+    ...exclusions.flatMap(({ patterns }) => patterns),
+  ]
+  const exclude = [...(order.exclude ?? []), ...machinePaths]
+
+  const asking = knownValues(lyre)
+    .filter(({ key, value }) => asksForPackages(key, value, order))
+    .map(({ peer }) => peer)
+  const packages = order.packages ?? (asking.length > 0 || undefined)
+  const native = packages && (await checkNativePackages(store, scope, { ...order, exclude }))
+  const facts = { ...order.facts, ...native, exclude: machinePaths }
+  const early = packages || machinePaths.length > 0 ? undefined : order.early
+  const snapshot =
+    early ??
+    (await takeSnapshot(store, sources, {
+      ...order,
+      exclude,
+      packages,
+      facts,
+      signal,
+    }))
+
+  const { machines } = new DeployHistory(filesOf(lyre), group, name)
+  const warnings = [
+    ...exclusions.map(describeExclusion),
+    ...snapshot.warnings,
+    ...oldUpdaterWarnings(machines, snapshot.facts),
+    ...(machinePaths.length === 0 ? unknownExclusionWarnings(machines, asking) : []),
+  ]
+  for (const warning of warnings) emitOfferWarning(scope, warning)
+  return snapshot
+}

@@ -1,0 +1,74 @@
+// Leaves the paths that belong to the machines out of a deploy, and warns of those that it removes.
+// Spec: facts.md.
+
+import { decodeManifest } from '../../../../protocol/files/files.ts'
+import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import type { MachineRecord } from '../../files/machine-registry.ts'
+import { isWithin } from '../../files/receiving/name-checks.ts'
+import { ExcludedPaths } from '../excluded-paths.ts'
+import type { Installation } from './installations.ts'
+import type { FolderSnapshot } from './snapshot.ts'
+import { removalWarning } from './version-review.ts'
+
+/** The patterns that some machines have in common. Their order matters, because of `!`. */
+export interface Exclusion {
+  readonly patterns: readonly string[]
+  readonly peers: readonly Peer[]
+}
+
+/** The different lists of patterns that the machines exclude. */
+export function exclusionsOf(installations: readonly Installation[]): Exclusion[] {
+  const exclusions = new Map<string, Exclusion>()
+  for (const { exclude: patterns = [], peer } of installations) {
+    if (patterns.length === 0) continue
+    const key = JSON.stringify(patterns)
+    exclusions.set(key, { patterns, peers: [...(exclusions.get(key)?.peers ?? []), peer] })
+  }
+  return [...exclusions.values()]
+}
+
+/** Says what stays out of the deploy, and how to undo that. */
+export function describeExclusion({ patterns, peers }: Exclusion): string {
+  return `leaving out ${patterns.join(', ')}, which lyre install has excluded on ${namesOf(peers)}. To undo that, run lyre install with other patterns, or with --exclude= for none`
+}
+
+/** Names the machines that may have been installed with patterns, but cannot announce them. */
+export function unknownExclusionWarnings(
+  machines: readonly MachineRecord[],
+  installed: readonly Peer[],
+): string[] {
+  const old = installed.filter(({ uuid }) =>
+    machines.some(({ peer, value }) => peer.uuid === uuid && value.obeys === undefined),
+  )
+  if (old.length === 0) return []
+  return [
+    `the updater of ${namesOf(old)} is too old to say what lyre install has excluded, so this may replace or remove a .env there: run lyre install there again`,
+  ]
+}
+
+/** Warns of each `.env` that machines have from their version, and would lose. */
+export function removalWarnings(
+  machines: readonly MachineRecord[],
+  { manifest, facts }: FolderSnapshot,
+  data: readonly string[],
+): string[] {
+  const names = new Set(machines.flatMap(({ value }) => value.envFiles ?? []))
+  if (names.size === 0) return []
+  const { files, links } = decodeManifest(manifest)
+  for (const { name } of [...files, ...links]) names.delete(name)
+
+  const excluded = new ExcludedPaths(facts.exclude)
+  const shared = new Set(data.map((path) => path.replace(/\/$/, '')))
+  return [...names].flatMap((name) => {
+    if (excluded.has(name, false) || isWithin(name, shared)) return []
+    const losers = machines.filter(({ value }) => value.envFiles?.includes(name))
+    return removalWarning(name, namesOf(losers.map(({ peer }) => peer)))
+  })
+}
+
+function namesOf(peers: readonly Peer[]): string {
+  return peers
+    .map(({ name }) => name)
+    .sort()
+    .join(', ')
+}

@@ -1,0 +1,109 @@
+// Finds what the user should know before a version leaves this computer.
+
+import ignore from 'ignore'
+import { innerName, isEnvFile, isInPackages } from '../../../../protocol/updates/project-files.ts'
+import { missWarning } from '../../files/exclude-patterns.ts'
+import type { FileStore } from '../../files/file-store.ts'
+import { type Listing, SourceTree } from '../../files/source-tree.ts'
+import { type OptionNames, UsageError } from '../../kit.ts'
+import { ExcludedPaths } from '../excluded-paths.ts'
+import type { DeployOptions } from './options.ts'
+import { isAboutPackages, withPackages } from './packages.ts'
+
+/** The options of reviewVersion(). */
+export interface ReviewOptions extends Pick<DeployOptions, 'exclude' | 'signal'> {
+  /** The `.env` files that the machine has from its active version, relative to the folder. */
+  readonly envFiles?: readonly string[] | undefined
+}
+
+/** The names of all options. */
+export const REVIEW_OPTIONS: OptionNames<ReviewOptions> = {
+  exclude: true,
+  signal: true,
+  envFiles: true,
+}
+
+/** The result of reviewVersion(). */
+export interface VersionReview {
+  /** The patterns in a form that means the same on each computer: `app\.env` becomes `/.env`. */
+  readonly exclude: readonly string[]
+  /** About patterns that leave out nothing, or may not mean what they seem to. */
+  readonly patternWarnings: readonly string[]
+  /** About `.git` and `.env` files that the version ships, and `.env` files that it removes. */
+  readonly warnings: readonly string[]
+}
+
+/** Implements reviewVersion() on the given `store`. */
+export async function reviewFolder(
+  store: FileStore,
+  folder: string,
+  options: ReviewOptions,
+): Promise<VersionReview> {
+  const { envFiles = [], signal } = options
+  const tree = new SourceTree(store, [folder], options.exclude)
+  const own = await tree.list(signal)
+  const exclude = tree.portablePatterns()
+
+  const excluded = new ExcludedPaths(exclude)
+  const removed = envFiles
+    .map((name) => `${store.nameOf(folder)}/${name}`)
+    .filter((name) => !own.has(name) && !excluded.has(name, false))
+  return {
+    exclude,
+    patternWarnings: await patternWarningsOf(store, tree, own, { folder, signal }),
+    warnings: [
+      ...shippingWarnings(own),
+      ...removed.map((name) => removalWarning(name, 'the machine')),
+    ],
+  }
+}
+
+/**
+ * Warns of the patterns that leave out nothing, neither of the folder nor of its packages. Those
+ * of the fact `exclude` are exempt, because a clone of the project lacks the machines' own files.
+ * @param own the result of the tree's first scan.
+ */
+export async function patternWarningsOf(
+  store: FileStore,
+  tree: SourceTree,
+  own: Listing,
+  { folder, signal, packages, facts }: DeployOptions & { readonly folder: string },
+): Promise<string[]> {
+  const forPackages: string[] = []
+  const warnings = tree.patternWarnings((pattern) => {
+    if (facts?.exclude?.includes(pattern)) return true
+    if (packages === false || !isAboutPackages(pattern)) return false
+    forPackages.push(pattern)
+    return true
+  })
+  if (forPackages.length === 0) return warnings
+
+  try {
+    const all = await withPackages(store, own, { folder, signal })
+    const paths = [...all.keys()].filter(isInPackages).map(innerName)
+    const isMiss = (pattern: string): boolean =>
+      paths.every(ignore({ ignoreCase: false }).add(pattern).createFilter())
+    return [...warnings, ...forPackages.filter(isMiss).map(missWarning)]
+  } catch (error) {
+    // The packages may be fit to travel only with the patterns.
+    if (error instanceof UsageError) return warnings
+    throw error
+  }
+}
+
+/** Warns of each `.git` and `.env` in a version. */
+export function shippingWarnings(listing: Listing): string[] {
+  const warnings = [...listing.values()].flatMap(({ name, kind }) => {
+    if (name.endsWith('/.git') && !isInPackages(name)) {
+      return `this ships ${name}, with the history of the project: leave it out with --exclude .git`
+    }
+    if (kind === 'folder' || !isEnvFile(name)) return []
+    return `this ships ${name}, which may hold secrets: to let each machine keep its own, run lyre install with --exclude ${innerName(name)}`
+  })
+  return warnings.sort()
+}
+
+/** The warning about a `.env` that an earlier version has brought, and that this one lacks. */
+export function removalWarning(name: string, machines: string): string {
+  return `this removes ${name} from ${machines}, because this version lacks it: to keep it there, run lyre install with --exclude ${innerName(name)} first. lyre deploy --back restores it`
+}

@@ -1,0 +1,101 @@
+/** The paths that belong to a machine, through deploys and rollbacks. */
+
+import t from 'tap'
+import { deploy } from '../../../../src/libraries/files/index.ts'
+import { unknownExclusionWarnings } from '../../../../src/libraries/updates/deploy/machine-paths.ts'
+import { createSite } from '../../../support/deploy.ts'
+import { createMachine } from '../../../support/installer.ts'
+
+const excluding = (...exclude: string[]) => ({ installation: { name: 'app', exclude } })
+
+/** Deploys from a new laptop. @returns its warnings. */
+async function warningsOf(site, files, options = {}): Promise<string[]> {
+  const lyre = await site.laptop(files)
+  const warnings: string[] = []
+  lyre.on('warning', ({ text }) => warnings.push(text))
+  await site.simulation.runUntil(deploy(lyre, 'G', '/app', { probationMs: 0, ...options }))
+  await site.simulation.runUntil(lyre.stop())
+  return warnings
+}
+
+t.test('a deploy leaves out what a machine excludes, and says so (facts.md 4.1)', async (t) => {
+  const site = await createSite(['a'])
+  await site.deploy({ main: 'one', '.env': 'first' })
+  await site.on('b', excluding('.env', 'open.db*', 'absent'))
+  const files = { main: 'two', '.env': 'laptop', 'open.db': '', 'open.db-wal': '' }
+  const [warning, ...others] = await warningsOf(site, files)
+  t.match(warning, /leaving out .env, open.db\*, absent, .* on b. To undo that/)
+  t.same(others, [])
+  t.same([site.read('a', '.env'), site.read('b', '.env')], ['first', undefined])
+})
+
+t.test('a deploy warns of .git, and of a .env that it ships or removes', async (t) => {
+  const site = await createSite(['a'])
+  const files = { main: 'one', '.git/config': '', '.env': '', '.env.example': '' }
+  const [env, git, ...others] = await warningsOf(site, files)
+  t.match([env, git], [/ships app\/.env,/, /ships app\/.git,/])
+  t.same(others, [])
+  t.match(await warningsOf(site, 'two'), [/removes app\/.env from a,/])
+})
+
+t.test('a deploy names an installed updater that cannot announce its patterns', async (t) => {
+  const peers = ['old', 'new', 'by-hand'].map((name) => ({ name, uuid: name }))
+  const machines = peers.map((peer) => ({ peer, value: peer.name === 'new' ? { obeys: [] } : {} }))
+  const warnings = unknownExclusionWarnings(machines as never, peers.slice(0, 2) as never)
+  t.match(warnings, [/updater of old is too old/])
+})
+
+t.test('excluded files survive a publisher that ships them (facts.md 4.2)', async (t) => {
+  const machine = await createMachine({ overwrite: true })
+  await machine.open()
+  const first = await machine.publish({ main: 'one', 'brought.key': 'first', 'logs/a': 'first' })
+  await machine.install(first, [])
+  Object.assign(machine.options, excluding('*.key', 'logs/', '*.json'))
+  const own = ['app/deep/in/own.key', 'app/logs/b']
+  machine.write(...own)
+  const check = (when: string): void => {
+    t.same(['app/brought.key', 'app/logs/a'].map(machine.read), ['first', 'first'], when)
+    t.same(own.map(machine.read), own, when)
+    t.same(machine.steps.at(-1).putAside, [], when)
+  }
+
+  const laptop = { 'brought.key': 'laptop', 'deep/in/own.key': 'laptop', 'logs/b': 'laptop' }
+  const { trial } = machine.options
+  machine.options.trial = () => {
+    if (!trial()) machine.write('app/late.key')
+    return trial()
+  }
+  own.push('app/late.key')
+  await machine.update({ main: 'broken', ...laptop }, [])
+  check('after a failed trial')
+  await machine.update({ main: 'two', 'package.json': 'two', 'node_modules/a/a.key': 'two' }, [])
+  check('after a deploy from a clone')
+  t.same(['app/package.json', 'app/node_modules/a/a.key'].map(machine.read), ['two', 'two'])
+  await machine.install(first, [])
+  check('after a rollback')
+  t.same(['app/main', 'app/node_modules/a/a.key'].map(machine.read), ['one', undefined])
+  await machine.update({ main: 'three', ...laptop }, [])
+  check('after a deploy that ships them')
+})
+
+t.test('a rollback restores what its version had displaced', async (t) => {
+  const machine = await createMachine({ overwrite: true })
+  await machine.open()
+  const first = await machine.publish({ main: 'one', changed: 'one', dropped: 'one' })
+  await machine.install(first, [])
+  const own = ['changed', 'dropped', 'replaced', 'left/over', '.env'].map((name) => `app/${name}`)
+  machine.write(...own)
+  await machine.update({ main: 'two', changed: 'two', replaced: 'two', '.env': 'app/.env' }, [])
+  t.same(own.map(machine.read), ['two', undefined, 'two', undefined, 'app/.env'])
+  await machine.install(first, [])
+  t.same(own.map(machine.read), own)
+})
+
+t.test('a .env that was written on a machine stays, also without a pattern', async (t) => {
+  const machine = await createMachine()
+  await machine.open()
+  await machine.update({ main: 'one' }, [])
+  machine.write('app/.env')
+  await machine.update({ main: 'two' }, [])
+  t.equal(machine.read('app/.env'), 'app/.env')
+})
