@@ -194,6 +194,7 @@ export async function perform(
     return Number(leaving.signal.reason)
   } finally {
     signal.removeEventListener('abort', leave)
+    output.release()
   }
 }
 

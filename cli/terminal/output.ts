@@ -3,9 +3,15 @@
 
 import type { Writable } from 'node:stream'
 
+type ErrorListener = (error: NodeJS.ErrnoException) => void
+
+/** Each stream keeps the listener of its last released output, because a write can fail late. */
+const lastListeners = new WeakMap<Writable, ErrorListener>()
+
 /** One stream of text. */
 export class Output {
   readonly #stream: Writable
+  readonly #onError: ErrorListener
   #blocked: Promise<void> | undefined
   #broken = false
   #hasFailed = false
@@ -16,7 +22,7 @@ export class Output {
    */
   constructor(stream: Writable, broken: () => void, errors: Writable = process.stderr) {
     this.#stream = stream
-    stream.on('error', (error: NodeJS.ErrnoException) => {
+    this.#onError = (error) => {
       if (this.#broken) return
       this.#broken = true
       if (error.code !== 'EPIPE') {
@@ -24,7 +30,15 @@ export class Output {
         errors.write(`lyre: the output cannot be written: ${error.message}\n`)
       }
       broken()
-    })
+    }
+    stream.on('error', this.#onError)
+  }
+
+  /** Call it after the last write, so that listeners do not pile up on a shared stream. */
+  release(): void {
+    const former = lastListeners.get(this.#stream)
+    if (former !== undefined) this.#stream.off('error', former)
+    lastListeners.set(this.#stream, this.#onError)
   }
 
   /** Whether the reader has gone away. */
