@@ -2,7 +2,7 @@
 // taken, so that it can be repeated after a crash.
 // Spec: updater.md.
 
-import { type Ancestry, supersede } from '../files/ancestry.ts'
+import { type Ancestry, supersede, type VersionMetadata } from '../files/ancestry.ts'
 import type { OfferId, OfferValue } from '../files/files.ts'
 import type { Release } from '../files/releases.ts'
 import { type Proof, type SignedFacts, withProof } from '../files/signatures.ts'
@@ -31,17 +31,21 @@ export function versionOf({ id, plain, at, replaces, release, signed }: OfferVal
   return { id, plainId: plain?.id, at, replaces, release, ...(signed && { signed }) }
 }
 
-/** A version from this machine. It replaces those that have run or failed here (updater.md 2.7). */
+/** A local version. It replaces `known` and those that have run or failed (updater.md 2.7). */
 export function localVersionOf(
   { current, failed }: UpdateState,
   { id, plain }: Pick<OfferValue, 'id' | 'plain'>,
+  known: readonly VersionMetadata[] = [],
 ): Version {
   // Local versions stay out of each other's ancestry, so that they never raise `at` above the next deploy.
   const start = current?.isLocal ? current : { at: 0, replaces: {} }
   const had = [...(current ? [current] : []), ...failed]
     .filter((one) => !one.isLocal && idOf(one) !== undefined)
     .map((one) => ({ ...one, plain: { id: one.plainId ?? one.id } }))
-  const { at, replaces } = supersede({ id, at: start.at, replaces: start.replaces }, had)
+  const { at, replaces } = supersede({ id, at: start.at, replaces: start.replaces }, [
+    ...had,
+    ...known,
+  ])
   return { id, plainId: plain?.id, at, replaces, isLocal: true }
 }
 

@@ -64,6 +64,7 @@ import type { Offer } from './offer.ts'
 import { knownOffers, PRIVATE, watchOffers } from './offer-watcher.ts'
 import { PUBLISH_OPTIONS, type PublishOptions, Share } from './share.ts'
 
+export type { Ancestry, VersionMetadata } from '../../../protocol/files/ancestry.ts'
 export type { Attributes, FileEntry, LeftOutEntry } from '../../../protocol/files/files.ts'
 export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'
 export type { AsideSummary, MachineState } from '../../../protocol/files/machine-status.ts'
@@ -177,8 +178,9 @@ export function updates(lyre: Lyre, group: string, options: UpdateOptions): Upda
 }
 
 /**
- * Installs a local folder as the active version in the target folder of updates(), without a network or a trial. Data, local files and the
- * previous version are kept. Peers do not get the version, and any deploy that the machine has not had yet replaces it.
+ * Installs a local folder as the active version in the target folder of updates(), without a
+ * network. Data, local files and the previous version are kept. Peers do not get the version. Any
+ * deploy that the machine has not had yet replaces it, unless `replaces` names that deploy.
  * @returns when the version would survive a power cut. After a cut, the next call or updates() finishes the switch.
  * @throws UsageError if an option is wrong, the folder cannot be read completely or has addons for other machines, the disk is full, or a
  * running updates() has locked the target folder.

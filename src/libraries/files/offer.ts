@@ -1,5 +1,6 @@
 // The class `Offer`, through which a program lists, reads and fetches one version of the files that peers offer.
 
+import type { VersionMetadata } from '../../../protocol/files/ancestry.ts'
 import {
   checkSizes,
   decodeManifest,
@@ -168,6 +169,12 @@ export class Offer {
       fetch: (options) => this.#fetchExclusively(options),
     }
     internals.set(this, own)
+  }
+
+  /** Its place among the other versions, as JSON for the option `replaces` of installVersion(). */
+  get metadata(): VersionMetadata {
+    const { id, plain, at, replaces } = this.#version
+    return { id, plain: plain && { id: plain.id }, at, replaces }
   }
 
   /** The peers that currently have all or part of this version. */

@@ -129,7 +129,7 @@ function firstDifference(former: Listing, later: Listing): string | undefined {
 }
 
 /** Normalizes a data path: in `app`, `data`, `./data` and `app/data` become `app/data/`. A missing path with a dot counts as a file. */
-async function dataPathOf(store: FileStore, folder: string, typed: string): Promise<string> {
+export async function dataPathOf(store: FileStore, folder: string, typed: string): Promise<string> {
   const top = { name: store.nameOf(folder), typed: folder, path: await store.resolve(folder) }
   const portable = typed.replaceAll(store.disk.path.sep, '/')
   const inner = await relativeTo(store, top, portable)

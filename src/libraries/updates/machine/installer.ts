@@ -139,7 +139,14 @@ export class Installer {
     const conflicts = await this.#versions.inTheWay(topsOf(manifest))
     if (!isRequested || !isOn(this.#context.options.overwrite)) this.#refuse(conflicts)
 
-    const incoming: IncomingVersion = { version, manifest, key, found: [], overwrite: false }
+    const incoming: IncomingVersion = {
+      version,
+      manifest,
+      key,
+      found: [],
+      overwrite: false,
+      data: source.data,
+    }
     await this.#fetch(source, manifest, [], confirm)
     await this.#rebuildIfMissing(incoming, confirm)
     await this.#retire(confirm)
@@ -189,7 +196,14 @@ export class Installer {
       const originals = versions.originals.folderOf(version)
       await checkAddons(versions.root, originals, manifest, versions.platform)
     }
-    const incoming: IncomingVersion = { version, manifest, key, found, overwrite }
+    const incoming: IncomingVersion = {
+      version,
+      manifest,
+      key,
+      found,
+      overwrite,
+      data: source.data,
+    }
     confirm()
     await this.#retryWhileFull(() => this.#releaseFolders.gatherLinkedByHand(before), confirm)
     const plan = await this.#retryWhileFull(
@@ -197,7 +211,8 @@ export class Installer {
       confirm,
     )
     const leftOut = [...manifest.leftOut.map(({ name }) => name), ...plan.moved]
-    const needs = unlessEmpty((['trial', 'check'] as const).filter((step) => options[step]))
+    const steps = { trial: source.trial ?? options.trial, check: options.check }
+    const needs = unlessEmpty((['trial', 'check'] as const).filter((step) => steps[step]))
     const data = plan.shared.paths.every((path) => plan.data.paths.includes(path))
       ? undefined
       : plan.data.paths
@@ -223,7 +238,7 @@ export class Installer {
         await this.#releaseFolders.removeTempFiles()
       throw error
     }
-    await this.#settle(version, before, confirm)
+    await this.#settle(version, before, confirm, source.trial)
   }
 
   #manualSwitchError({ name, version }: VersionSource, linked: Version): UsageError {
@@ -261,9 +276,9 @@ export class Installer {
     { formerData, isNewDeploy }: { formerData: readonly string[]; isNewDeploy: boolean },
     confirm: Confirm,
   ): Promise<void> {
-    const { release } = incoming.version
-    if (release === undefined) return
-    const hasNewPaths = release.data.some((path) => !formerData.includes(path))
+    const named = incoming.data ?? incoming.version.release?.data
+    if (named === undefined) return
+    const hasNewPaths = named.some((path) => !formerData.includes(path))
     if (!isNewDeploy && !hasNewPaths && !carriesAll(this.#state)) return
 
     const plan = await this.#releaseFolders.plan(this.#state, incoming)
@@ -365,6 +380,7 @@ export class Installer {
     { id }: Version,
     before: UpdateState = this.#state,
     confirm?: Confirm,
+    localTrial?: VersionSource['trial'],
   ): Promise<void> {
     const { name } = this.#state
     const errorNow = (): Error | undefined => {
@@ -399,7 +415,7 @@ export class Installer {
       }
       const failure = await this.#releaseFolders.followSaves(
         this.#state,
-        this.#try.bind(this, pending),
+        (pending.kind === 'trial' && localTrial) || this.#try.bind(this, pending),
       )
       const state = afterTrial(this.#state, failure)
       await this.#save({ ...state, pending: state.pending && { ...state.pending, attempts: 1 } })

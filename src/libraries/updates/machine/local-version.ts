@@ -1,14 +1,25 @@
 // Implements installVersion(): installs a local folder as the active version, without a node.
 
 import {
+  readAncestry,
+  replaces as replacesVersion,
+  type VersionMetadata,
+} from '../../../../protocol/files/ancestry.ts'
+import {
   decodeManifest,
   type Manifest,
   offerKey,
   seriesOf,
   TITLE_LENGTH_MAX,
 } from '../../../../protocol/files/files.ts'
+import { DATA_MAX, isData } from '../../../../protocol/files/releases.ts'
 import { type Proof, readProof } from '../../../../protocol/files/signatures.ts'
-import { localVersionOf, type UpdateState } from '../../../../protocol/updates/update-state.ts'
+import {
+  localVersionOf,
+  type UpdateState,
+  unlessEmpty,
+  type Version,
+} from '../../../../protocol/updates/update-state.ts'
 import { listOf } from '../../files/display-names.ts'
 import { Destination } from '../../files/fetch-destination.ts'
 import { explain } from '../../files/fetch-error-messages.ts'
@@ -19,9 +30,10 @@ import { seriesFor } from '../../files/series-id.ts'
 import { type Snapshot, Sources } from '../../files/source-reader.ts'
 import { SourceTree } from '../../files/source-tree.ts'
 import { type Host, type OptionNames, UsageError } from '../../kit.ts'
+import { dataPathOf } from '../deploy/snapshot.ts'
 import { Installer } from './installer.ts'
 import type { PutAside, Update } from './options.ts'
-import type { Place } from './version-source.ts'
+import type { Place, VersionSource } from './version-source.ts'
 import { rootNameOf, rootNamesIn, VersionStore, type VersionsDisk } from './version-store.ts'
 
 const OTHER_FILES =
@@ -37,6 +49,15 @@ export interface InstallVersionOptions {
   readonly name?: string | undefined
   /** A result of signVersion(). In a network with device keys, a rollback can return only to a signed version. */
   readonly signature?: Proof | undefined
+  /** Further files or folders in it that all versions share, as in deploy(). */
+  readonly data?: readonly string[] | undefined
+  /** The `metadata` of earlier offers, which updates() will not take in place of this version. */
+  readonly replaces?: readonly VersionMetadata[] | undefined
+  /**
+   * Starts and tests the version. If it throws, the former version becomes active again, and
+   * installVersion() rejects. After a power cut, updates() runs its own trial instead.
+   */
+  readonly trial?: (() => Promise<void>) | undefined
   /** As in updates(). */
   readonly programGid?: number | undefined
 }
@@ -47,6 +68,9 @@ export const INSTALL_OPTIONS: OptionNames<InstallVersionOptions> = {
   group: true,
   name: true,
   signature: true,
+  data: true,
+  replaces: true,
+  trial: true,
   programGid: true,
 }
 
@@ -105,10 +129,15 @@ export async function installFolder(
     await installer.open()
     await installer.resumeWithoutTrial()
     const { state } = installer
+    const data = await dataPathsOf(store, folder, state, options.data)
     const same = await sameManifest(versions, state, decodeManifest(snapshot.manifest))
     const encoded = same ?? snapshot.manifest
     const manifest = decodeManifest(encoded)
-    const version = (same && state.current) ?? { ...localVersionOf(state, snapshot.version), proof }
+    const { replaces = [] } = options
+    const version = (same && state.current) ?? {
+      ...localVersionOf(state, snapshot.version, replaces),
+      proof,
+    }
     const fill = async (place: Place): Promise<Uint8Array> => {
       const destination = new Destination(store, {
         ...place,
@@ -128,8 +157,9 @@ export async function installFolder(
       return encoded
     }
     const key = offerKey(seriesOf(state.key), group)
-    const source = { key, name, from: state.from, version, isLocal: true, fill }
-    await installer.replace({ ...source, manifest: async () => manifest }, () => {})
+    const source = { key, name, from: state.from, version, isLocal: true, data, fill }
+    await switchTo(installer, { ...source, manifest: async () => manifest }, options.trial)
+    if (same) await outrank(installer, version, replaces)
     if (installer.state.key !== key) await installer.amend({ key })
     const warnings = [...versions.root.bestEffort.failures]
     if (proof !== undefined && proof.id !== snapshot.version.id) warnings.push(OTHER_FILES)
@@ -141,7 +171,79 @@ export async function installFolder(
   }
 }
 
-function check(folder: string, { to, group, name = 'app' }: InstallVersionOptions): void {
+/** @throws the error of the trial, when the former version is active again. */
+async function switchTo(
+  installer: Installer,
+  source: VersionSource,
+  trial: InstallVersionOptions['trial'],
+): Promise<void> {
+  if (trial === undefined) return await installer.replace(source, () => {})
+
+  const { key, failed } = installer.state
+  let outcome: Promise<void> | undefined
+  const start = async (): Promise<void> => await trial()
+  const tryVersion = (): Promise<string | undefined> => {
+    outcome = start()
+    return outcome.then(
+      () => undefined,
+      () => 'its installation was undone',
+    )
+  }
+  await installer.replace({ ...source, trial: tryVersion }, () => {})
+
+  try {
+    // The same files need no switch, so they have had no trial yet.
+    await (outcome ?? start())
+  } catch (error) {
+    // The caller gets the failure, and may try these files again with other settings.
+    await installer.amend({ key, failed })
+    throw error
+  }
+}
+
+/** Lets files that were installed already replace the offers that the machine has missed. */
+async function outrank(
+  installer: Installer,
+  current: Version,
+  offers: readonly VersionMetadata[],
+): Promise<void> {
+  const { id, plainId, signed, proof = signed } = current
+  if (offers.every((offer) => offer.id === id || replacesVersion(current, offer))) return
+  const local = localVersionOf(installer.state, { id }, offers)
+  await installer.amend({ current: { ...local, plainId, proof } })
+}
+
+/** @throws UsageError if a path is wrong, or the next deploy could not name them all. */
+async function dataPathsOf(
+  store: FileStore,
+  folder: string,
+  { data = [] }: UpdateState,
+  typed: readonly string[] = [],
+): Promise<readonly string[] | undefined> {
+  const paths = await Promise.all(typed.map((path) => dataPathOf(store, folder, path)))
+  if (paths.length === 0 || isData([...new Set([...data, ...paths])])) return unlessEmpty(paths)
+  throw new UsageError(
+    `an application has at most ${DATA_MAX.paths} data paths (--data), with ${DATA_MAX.length} characters together: name their folders`,
+  )
+}
+
+function isMetadata(version: VersionMetadata | undefined): boolean {
+  const { id, at, replaces = {} } = version ?? {}
+  return typeof id === 'string' && Number.isSafeInteger(at) && readAncestry(replaces) !== undefined
+}
+
+function check(folder: string, options: InstallVersionOptions): void {
+  const { to, group, name = 'app', data = [], replaces = [], trial } = options
+  if (!Array.isArray(data) || data.some((path) => typeof path !== 'string')) {
+    throw new UsageError('data has to be a list of paths')
+  }
+  if (!Array.isArray(replaces) || !replaces.every(isMetadata)) {
+    throw new UsageError('replaces has to be a list with the metadata of offers')
+  }
+  if (trial !== undefined && typeof trial !== 'function') {
+    throw new UsageError('trial has to be a function')
+  }
+
   const texts = { 'the path of a folder': folder, 'the option to': to, 'the option group': group }
   for (const [what, text] of Object.entries(texts)) {
     if (typeof text !== 'string' || text === '')

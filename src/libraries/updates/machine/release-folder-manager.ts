@@ -60,6 +60,8 @@ export interface IncomingVersion {
   /** The names in `TO` that are about to become the first release folder. */
   readonly found: readonly string[]
   readonly overwrite: boolean
+  /** The data paths of a local version. */
+  readonly data?: readonly string[] | undefined
 }
 
 /** Manages the release folders of one install root. The install root must be locked first. */
@@ -131,7 +133,7 @@ export class ReleaseFolders {
     // Ignore the data paths of the release, because only those in the state apply here.
     const plan = await this.#plan(
       state,
-      { ...incoming, version: { ...version, release: undefined } },
+      { ...incoming, data: undefined, version: { ...version, release: undefined } },
       outgoing,
     )
     const originals = this.#versions.originals.folderOf(version)
@@ -450,7 +452,7 @@ export class ReleaseFolders {
       builds: await findBuilds(this.#root, originals, incoming.manifest),
       outgoing,
       data,
-      named: release?.data,
+      named: incoming.data ?? release?.data,
       notData: release?.notData,
       carried,
       inherits: release !== undefined && carriesAll(state),

@@ -30,6 +30,10 @@ export interface VersionSource {
   readonly version: Version
   /** Set if the files come from this machine. */
   readonly isLocal?: boolean
+  /** The data paths of a local version, which has no release to name them. */
+  readonly data?: readonly string[] | undefined
+  /** Tests a local version after the switch to it. @returns why it has failed. */
+  readonly trial?: (() => Promise<string | undefined>) | undefined
   /** Gets the version's manifest. @param stored the encoded manifest, if the machine already has it. */
   manifest(stored: Uint8Array | undefined): Promise<Manifest>
   /** Fetches the missing files into `place`, and resolves when they would survive a power cut. @returns the encoded manifest. */

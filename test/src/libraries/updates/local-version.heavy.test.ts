@@ -4,14 +4,14 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { createStore } from '../../../../src/libraries/files/file-store.ts'
-import { deploy, installVersion } from '../../../../src/libraries/files/index.ts'
+import { deploy, findOffers, installVersion } from '../../../../src/libraries/files/index.ts'
 import { installFolder } from '../../../../src/libraries/updates/machine/local-version.ts'
 import { createSite } from '../../../support/deploy.ts'
 import { hash } from '../../../support/installer.ts'
 import { NEEDS_LINKS } from '../../../support/platform.ts'
 
 /** Switches a machine off, and begins to install this text there. */
-function begin(site, name, text, isCut = true) {
+function begin(site, name, text, isCut = true, options = {}) {
   const { simulation, nodes } = site
   if (isCut) {
     simulation.crash(nodes[name])
@@ -20,11 +20,15 @@ function begin(site, name, text, isCut = true) {
   const { disk, host } = nodes[name]
   simulation.disk(nodes[name]).writeFile('/new/app/main', text)
   const tools = { store: createStore(disk, hash), storage: host.storage }
-  return installFolder(tools, host.clock, '/new/app', { to: '/opt', group: 'G' })
+  return installFolder(tools, host.clock, '/new/app', { to: '/opt', group: 'G', ...options })
 }
 
-async function install(site, name, text) {
-  const result = await site.simulation.runUntil(begin(site, name, text))
+async function install(site, name, text, options = {}) {
+  const result = await site.simulation.runUntil(
+    begin(site, name, text, true, options).catch((error) =>
+      options.trial ? error : Promise.reject(error),
+    ),
+  )
   site.off(name)
   await site.on(name)
   await site.simulation.run(90_000)
@@ -135,4 +139,64 @@ t.test('a fetcher does not report the failure of an application beside its own',
   await site.on('a', { accept: ({ name }) => name === 'camera' })
   await site.simulation.run(5_000)
   t.same(site.problemsOf('a'), [])
+})
+
+t.test('a failed trial leaves the current version, and the one before it', async (t) => {
+  const site = await createSite(['a', 'b'])
+  await site.deploy('one')
+  await site.deploy('two')
+  const trial = () => Promise.reject(new Error(`${site.read('a')} crashes`))
+  for (const text of ['local', 'two']) {
+    t.match(await install(site, 'a', text, { trial }), { message: `${text} crashes` })
+    t.same([site.read('a'), site.problemsOf('a')], ['two', []])
+  }
+  await site.deploy(undefined)
+  t.equal(site.read('a'), 'one')
+})
+
+t.test('the updater finishes a trial that a power cut has interrupted', async (t) => {
+  const site = await createSite(['a'])
+  await site.deploy('one')
+  void begin(site, 'a', 'broken', true, { trial: () => new Promise(() => {}) })
+  await site.simulation.runUntil(() => site.read('a') === 'broken')
+  await site.simulation.run(5_000)
+  site.off('a')
+  await site.on('a')
+  await site.simulation.run(90_000)
+  t.equal(site.read('a'), 'one')
+})
+
+t.test('a deploy that a machine has missed does not replace a later installation', async (t) => {
+  const site = await createSite(['new', 'other', 'same', 'holder'])
+  site.off('new')
+  await site.simulation.run(90_000)
+  await site.deploy('one')
+  for (const name of ['other', 'same']) site.off(name)
+  await site.simulation.run(90_000)
+  await site.deploy('two')
+  const laptop = await site.laptop()
+  laptop.join('G')
+  const { items } = await site.simulation.runUntil(findOffers(laptop))
+  const replaces = items.map(({ metadata }) => metadata)
+
+  for (const [name, text] of Object.entries({ new: 'local', other: 'local', same: 'one' })) {
+    site.nodes[name] = site.simulation.restart(site.nodes[name])
+    await install(site, name, text, { replaces })
+  }
+  t.same(site.texts(), ['local', 'local', 'one', 'two'])
+  t.same(['new', 'other', 'same'].flatMap(site.problemsOf), [])
+  await site.deploy('three')
+  t.same(site.texts(), ['three', 'three', 'three', 'three'])
+})
+
+t.test('data paths outlast a deploy that ships them, also if they are named later', async (t) => {
+  const site = await createSite(['a'])
+  for (const path of ['logs', 'app/orders']) await install(site, 'a', 'local', { data: [path] })
+  const files = ['logs/first', 'orders/first']
+  for (const file of files) site.simulation.disk(site.nodes.a).writeFile(`/opt/app/${file}`, 'kept')
+  await site.deploy({ main: 'one', 'logs/first': 'sample', 'orders/first': 'sample' })
+  t.same(
+    ['main', ...files].map((file) => site.read('a', file)),
+    ['one', 'kept', 'kept'],
+  )
 })
