@@ -11,6 +11,18 @@ const LENGTH_MAX = 700
 const SEPARATOR = ' | '
 /** Matches blank lines and Node.js stack frames, which would crowd out the error message. */
 const NOISE = /^[\s^{}]*$|^\s+at |^Node\.js v\d/
+/** Matches the frames of one stack. */
+const STACK = /(?:^[ \t]*at .*\r?\n?)+/gm
+/** Matches the file and line of a frame. Those of Node.js have no absolute path. */
+const LOCATION = /(?<=at |async |\(|file:\/\/)(?:\/|[A-Z]:\\).*?:\d+(?=:\d+)/g
+
+/** The innermost file and line of the program itself, in the last stack that has one. */
+export function ownLocationIn(output: string): string | undefined {
+  return (stripVTControlCharacters(output).match(STACK) ?? [])
+    .toReversed()
+    .flatMap((stack) => stack.match(LOCATION) ?? [])
+    .find((location) => !location.includes('node_modules'))
+}
 
 /** The last meaningful lines, joined into one. Secrets are masked, because peers receive the text. */
 export function lastLinesOf(output: string): string {
@@ -19,6 +31,11 @@ export function lastLinesOf(output: string): string {
     .filter((line) => !NOISE.test(line))
     .slice(-LINES_MAX)
     .map((line) => sanitize(line.trim(), LINE_LENGTH_MAX))
+
+  // Node.js begins with the line that threw, which may be in a package or a built-in function.
+  const location = ownLocationIn(output)
+  if (location !== undefined) lines.push(sanitize(`at ${hideSecrets(location)}`, LINE_LENGTH_MAX))
+
   while (lines.join(SEPARATOR).length > LENGTH_MAX) lines.shift()
   return lines.join(SEPARATOR)
 }

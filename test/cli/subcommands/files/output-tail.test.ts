@@ -9,6 +9,19 @@ t.test('colours, empty lines and the frames of a stack take no room', async (t) 
   t.equal(lastLinesOf(output), 'Error: no x')
 })
 
+t.test("a failure ends with the program's own file and line", async (t) => {
+  const foreign = [
+    'JSON.parse (<anonymous>)',
+    'open (node:fs:1:2)',
+    'read (/app/node_modules/a/index.js:3:4)',
+  ]
+  for (const own of ['file:///app/a.js:7:6', 'async load (/app/a.js:7:6)', '/app/a.js:7:6 {']) {
+    const stack = [...foreign, own, '/app/main.js:1:1'].map((frame) => `    at ${frame}\n`)
+    const output = `Error: handled\n    at /app/old.js:1:1\nError: no\n${stack.join('')}`
+    t.equal(lastLinesOf(output), 'Error: handled | Error: no | at /app/a.js:7')
+  }
+})
+
 t.test('long lines are cut, and the last ones stay', async (t) => {
   const text = lastLinesOf(`${`${'word '.repeat(100)}\n`.repeat(8)}end`)
   t.match(text, /^word .*… \| end$/)
