@@ -1,20 +1,23 @@
 // Prints the output of `lyre deploy`: its version, and the progress of the machines.
 
 import type { JsonLine } from '../../../json/event-lines.ts'
-import type { Peer } from '../../../src/index.ts'
+import type { Peer, StatusWatch } from '../../../src/index.ts'
 import type { Rollout, RolloutMachine } from '../../../src/libraries/files/index.ts'
 import { pluralize } from '../../shared/event-formatter.ts'
-import { vanishedBeside } from '../../shared/program-nodes.ts'
+import { addressOf, vanishedBeside } from '../../shared/program-nodes.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { formatSize, ProgressBar } from '../../terminal/transfer-progress.ts'
 import { listOf, shortOf, tableOfMachines } from './formatting.ts'
 import { VolatileMachines } from './volatile-machines.ts'
 
+const LOOP_CODES = ['round-failed', 'round-stuck']
+
 /** Prints each change once. */
 export class RolloutReport {
   readonly #visit: Visit
   readonly #progress: ProgressBar
+  readonly #watch: StatusWatch
   readonly #volatile: VolatileMachines
   #last: Rollout | undefined
   /** The peers from before the first machine had its turn. */
@@ -25,7 +28,8 @@ export class RolloutReport {
   constructor(visit: Visit) {
     this.#visit = visit
     this.#progress = new ProgressBar(visit.network)
-    this.#volatile = new VolatileMachines(visit.lyre)
+    this.#watch = visit.lyre.watchStatus()
+    this.#volatile = new VolatileMachines(this.#watch)
   }
 
   get hasBegun(): boolean {
@@ -82,6 +86,7 @@ export class RolloutReport {
       )
     }
     this.#warnOfVanished(machines)
+    this.#warnOfLoops(machines)
     for (const [text, names] of this.#volatile.among(machines)) {
       warn(`on ${listOf(names)}, ${sanitize(text)} there`)
       printJson({ event: 'warning', time: Date.now(), code: 'disk-volatile', text, names })
@@ -119,6 +124,20 @@ export class RolloutReport {
     warn(
       `${listOf(names)} ${names.length === 1 ? 'has' : 'have'} not come back after the update: if the program hangs, roll back with --back`,
     )
+  }
+
+  /** A failing loop fails no version, because it may only miss a peer that is away. */
+  #warnOfLoops(machines: readonly RolloutMachine[]): void {
+    const { warn, printJson } = this.#visit
+    const passed = machines.filter(({ state }) => state === 'done')
+    const addresses = passed.map(({ peer }) => addressOf(peer))
+    for (const { peer, problems } of this.#watch.list()) {
+      if (!addresses.includes(addressOf(peer))) continue
+      for (const { code, text } of problems.filter((one) => LOOP_CODES.includes(one.code))) {
+        warn(sanitize(`${peer.name}: ${text} [${code}]`))
+        printJson({ event: 'warning', time: Date.now(), code, text, names: [peer.name] })
+      }
+    }
   }
 
   #printOpening({ machines, missing }: Rollout): void {

@@ -1,6 +1,6 @@
 // Finds the machines of a rollout whose disk is volatile, so that they lose the update at the next boot.
 
-import type { Lyre } from '../../../src/index.ts'
+import type { StatusWatch } from '../../../src/index.ts'
 import type { RolloutMachine } from '../../../src/libraries/files/index.ts'
 
 /** Remembers what peers have reported about their disks, because a machine may leave before the rollout ends. */
@@ -8,8 +8,7 @@ export class VolatileMachines {
   /** By uuid, the texts of the problem `disk-volatile`. */
   readonly #texts = new Map<string, string[]>()
 
-  constructor(lyre: Lyre) {
-    const watch = lyre.watchStatus()
+  constructor(watch: StatusWatch) {
     watch.on('change', ({ peer }) => {
       const status = watch.list().find((one) => one.peer.uuid === peer.uuid)
       const found = status?.problems.filter(({ code }) => code === 'disk-volatile') ?? []

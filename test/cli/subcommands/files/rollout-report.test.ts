@@ -2,7 +2,7 @@ import t from 'tap'
 import { RolloutReport } from '../../../../cli/subcommands/files/rollout-report.ts'
 import { createSite } from '../../../support/deploy.ts'
 
-t.test('a deploy names the nodes that have not come back on a machine that passed', async (t) => {
+t.test('a deploy warns of missing nodes and failing loops on a machine that passed', async (t) => {
   const site = await createSite(['a', 'b'])
   const { simulation } = site
   t.teardown(() => simulation.stop())
@@ -20,8 +20,13 @@ t.test('a deploy names the nodes that have not come back on a machine that passe
   const report = new RolloutReport({ lyre, network: simulation, print() {}, printJson() {}, warn })
   const rollout = await site.deploy('one', { onRollout: (next) => report.update(next) })
   for (const program of programs) await simulation.runUntil(program.stop())
-  await startOn('b', undefined)
+  const returned = await startOn('b', undefined)
   await simulation.run(5_000)
   report.end(rollout, true)
   t.match(warnings, { length: 1, 0: /^a\/app has not come back .* --back$/ })
+
+  void returned.every(1_000, () => Promise.reject(new Error('no pump')))
+  await simulation.run(10_000)
+  report.end(rollout, true)
+  t.match(warnings.at(-1), /no pump \[round-failed\]$/)
 })
