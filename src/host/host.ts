@@ -55,6 +55,11 @@ export interface Host {
   surface(error: unknown): void
   /** Calls back at each uncaught exception, and when the process ends. It does not keep the callback alive. */
   watchEnd?(callback: (end: ProcessEnd) => void): void
+  /**
+   * Keeps telling the machine's updater that a node's event loop runs. Only the programs of
+   * `lyre install` have it. @returns a function that ends the heartbeat.
+   */
+  startHeartbeat?(uuid: string, name: string): () => void
 }
 
 /** Either an uncaught exception, which usually ends the process, or the exit of the process. */

@@ -14,6 +14,7 @@ import { DeliveryProblems } from './status/delivery-problems.ts'
 import type { Diagnostics } from './status/diagnostics.ts'
 import { ExpectedPeers } from './status/expected-peers.ts'
 import { FindingProblems } from './status/finding-problems.ts'
+import { createHeartbeat } from './status/heartbeat.ts'
 import { OutsiderWarning } from './status/key-mismatch-warning.ts'
 import { Meter } from './status/metrics.ts'
 import { MissingPeers } from './status/missing-peers.ts'
@@ -66,6 +67,7 @@ export class NodeParts {
     const list = [
       // Membership comes first, because the other parts use it.
       membership,
+      host.startHeartbeat && createHeartbeat(host, uuid, node.name),
       this.discoveries,
       identity,
       this.meter,

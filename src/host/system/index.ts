@@ -9,9 +9,12 @@ import { loadCiphers } from './ciphers.ts'
 import { systemClock } from './clock.ts'
 import { systemDatagrams } from './datagrams.ts'
 import { systemDisk, systemStorage } from './disk.ts'
+import { startHeartbeat } from './heartbeat.ts'
 import { systemMulticastDns } from './mdns.ts'
 import { watchEnd } from './process-end.ts'
 import { systemStreams } from './tcp-streams.ts'
+
+const { LYRE_HEARTBEAT_FOLDER: heartbeatFolder } = process.env
 
 /** The machine on which this process runs. */
 export const systemHost: CompleteHost = {
@@ -30,6 +33,7 @@ export const systemHost: CompleteHost = {
   prove: (key, data) => new Uint8Array(createHmac('sha256', key).update(data).digest()),
   ciphers: loadCiphers,
   watchEnd,
+  ...(heartbeatFolder && { startHeartbeat: startHeartbeat.bind(undefined, heartbeatFolder) }),
   surface(error) {
     systemClock.defer(() => {
       throw error
