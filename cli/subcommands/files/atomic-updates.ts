@@ -12,6 +12,7 @@ import { childVariablesOf } from '../../shared/child-environment.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
+import type { DeployTrials } from '../install/updater/deploy-trials.ts'
 import { type InstalledApp, installationFactsOf } from '../install/updater/installed-app.ts'
 import type { Fetches, FetchSettings } from './fetch-progress.ts'
 import { runTrial } from './trial-command.ts'
@@ -26,6 +27,8 @@ interface AtomicOptions extends Pick<ProcessIo, 'variables'>, Pick<UpdateOptions
   readonly group: string
   /** The names of the offers to accept. Empty for all. */
   readonly names: readonly string[]
+  /** Replaces the commands of `--then` and `--check` on an installed machine. */
+  readonly trials: DeployTrials | undefined
 }
 
 /** The updates of one command. */
@@ -41,7 +44,7 @@ export class AtomicUpdates {
 
   /** @throws UsageError if --then or --check is given in a network that is not sealed. */
   constructor(visit: Visit, fetches: Fetches, options: AtomicOptions) {
-    const { settings, group, names, accept, variables } = options
+    const { settings, group, names, accept, variables, trials } = options
     const { to = '', overwrite, max, then, check, probation } = settings
     const limitMs = settings.trial ?? TRIAL_MS
     const inherited = childVariablesOf(variables, settings.state)
@@ -61,14 +64,15 @@ export class AtomicUpdates {
       bytesMax: max,
       trialMs: NO_LIMIT_MS,
 
-      trial: running('--then', then),
-      check: running('--check', check),
+      trial: trials?.trial.bind(trials) ?? running('--then', then),
+      check: trials?.check.bind(trials) ?? running('--check', check),
       probationMs: probation,
       packages: settings.packages && (names.length === 0 || names),
       installation: options.installed && installationFactsOf(options.installed),
       onUpdate: (update) => {
         if (update.state === 'trying' || update.state === 'returning') this.#onTrial.add(update.id)
         else this.#onTrial.delete(update.id)
+        if (update.state === 'done' || update.state === 'failed') trials?.end()
         this.#show(update)
       },
       onProgress: (progress, offer) => fetches.advance(offer, progress),

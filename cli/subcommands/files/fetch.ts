@@ -24,8 +24,10 @@ import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { defaultName } from '../../shared/user-identity.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { formatSize } from '../../terminal/transfer-progress.ts'
-import { openInstalledApp } from '../install/updater/installed-app.ts'
+import { DeployTrials } from '../install/updater/deploy-trials.ts'
+import { installationIn, openInstalledApp } from '../install/updater/installed-app.ts'
 import { localProgramsOf } from '../install/updater/local-programs.ts'
+import { monitorPrograms } from '../install/updater/program-monitor.ts'
 import { servePrograms } from '../install/updater/program-server.ts'
 import { parseSize } from '../log/settings.ts'
 import { AtomicUpdates } from './atomic-updates.ts'
@@ -111,6 +113,11 @@ function checkCommandFlags(settings: FetchSettings): void {
   if (settings.probation !== undefined && settings.check === undefined) {
     throw new UsageError('--probation is how long a check has to succeed: add --check COMMAND')
   }
+  if (settings.installation && (settings.then ?? settings.check ?? settings.monitor)) {
+    throw new UsageError(
+      '--installation tests the programs itself: leave out --then, --check and --monitor',
+    )
+  }
   if (settings.monitor !== undefined && !settings.watch) {
     throw new UsageError('--monitor runs as long as this command does: add --watch')
   }
@@ -121,7 +128,7 @@ function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[])
   if (group === undefined) throw new UsageError('name the group that has the files: --group GROUP')
   if (to === undefined && !list) throw new UsageError('name the folder for the files: --to FOLDER')
   checkCommandFlags(settings)
-  const folder = settings.installation
+  const folder = settings.installation ?? installationIn(settings.then)
   const installed = folder === undefined ? undefined : openInstalledApp(folder)
   const hasTrial = (installed ?? settings.then ?? settings.check) !== undefined
   const isAtomic = !list && (settings.atomic || hasTrial)
@@ -129,12 +136,8 @@ function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[])
     throw new UsageError('--packages is for updates: add --atomic, or --then COMMAND')
   }
   return visit({ ...settings, name, options: { want: [] } }, io, async (visit) => {
-    const { lyre, network, signal, print, warn, printError, pause } = visit
-    lyre.on(
-      'warning',
-      ({ code, text }) => code === 'offer-failed' && printError(sanitize(text), []),
-    )
-    lyre.on('warning', ({ code, text }) => code === 'update-put-aside' && warn(sanitize(text)))
+    const { lyre, network, signal, print, warn, pause } = visit
+    printWarnings(visit)
     const from = settings.peer && (await findName(visit, settings.peer))
     const accept = (offer: Pick<Offer, 'name' | 'from'>) =>
       (names.length === 0 || names.includes(offer.name)) &&
@@ -142,8 +145,17 @@ function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[])
     const found: Offer[] = []
     const fetches = new Fetches(visit, settings, to ?? '')
     const { variables } = io
+    const trials = installed && new DeployTrials(installed)
     const atomic = isAtomic
-      ? new AtomicUpdates(visit, fetches, { settings, group, names, accept, variables, installed })
+      ? new AtomicUpdates(visit, fetches, {
+          settings,
+          group,
+          names,
+          accept,
+          variables,
+          trials,
+          installed,
+        })
       : undefined
     if (installed && atomic) servePrograms(lyre, localProgramsOf(installed, atomic))
     const work = atomic ?? fetches
@@ -156,7 +168,8 @@ function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[])
     })
     try {
       await lyre.start({ signal })
-      if (settings.monitor !== undefined)
+      if (installed !== undefined) monitorPrograms(lyre, installed, print)
+      else if (settings.monitor !== undefined)
         monitor(lyre, settings.monitor, childVariablesOf(variables, settings.state))
       if (settings.watch) {
         print(`waiting for files for ${sanitize(group)}. Ctrl-C ends this`)
@@ -189,6 +202,11 @@ function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[])
       await atomic?.close()
     }
   })
+}
+
+function printWarnings({ lyre, warn, printError }: Visit): void {
+  lyre.on('warning', ({ code, text }) => code === 'offer-failed' && printError(sanitize(text), []))
+  lyre.on('warning', ({ code, text }) => code === 'update-put-aside' && warn(sanitize(text)))
 }
 
 /** The offers that the command has looked for. */

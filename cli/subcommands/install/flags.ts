@@ -12,6 +12,7 @@ import {
 import { commaSeparated, repeated, type Subcommand, withChoice } from '../../shared/subcommand.ts'
 import { type DescriptionSettings, withDescription } from '../devices/flags.ts'
 import { parseCapability } from './capabilities.ts'
+import { parseMemoryMax, parseRestartBlocked } from './health/limits.ts'
 import {
   DEFAULT_GROUP,
   type Program,
@@ -33,6 +34,11 @@ export interface InstallFlags extends Omit<NodeSettings, 'group'>, DescriptionSe
   readonly capability?: readonly (readonly string[])[]
   readonly root?: true
   readonly withoutRoot?: true
+  /** Milliseconds. */
+  readonly restartBlocked?: number
+  /** Bytes. */
+  readonly memoryMax?: number
+  readonly withoutNode?: true
   readonly group?: string
   readonly as?: string
   readonly replace?: true
@@ -78,6 +84,7 @@ export function withInstallFlags(subcommand: Subcommand): void {
       'the name of the machine in the network (default its host name)',
       parseName,
     )
+  withHealthFlags(subcommand)
   withDescription(subcommand)
     .option('--replace', 'replace the key of another network, or the broken device with this name')
     .option('--dry-run', 'only show what would be done')
@@ -95,4 +102,19 @@ export function withInstallFlags(subcommand: Subcommand): void {
     )
   withChoice(subcommand, ['root'], ['withoutRoot'])
   withNetwork(withJson(subcommand))
+}
+
+function withHealthFlags(subcommand: Subcommand): void {
+  subcommand
+    .option(
+      '--restart-blocked <duration>',
+      'restart a program whose event loop stands still this long; off ends that',
+      parseRestartBlocked,
+    )
+    .option(
+      '--memory-max <size>',
+      'restart a program that uses more, such as 200M; off ends that',
+      parseMemoryMax,
+    )
+    .option('--without-node', 'accept a program that no longer keeps a node')
 }

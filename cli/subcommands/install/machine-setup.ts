@@ -23,6 +23,7 @@ import { type Membership, networkFlags, planAdmission } from './admission.ts'
 import { checkPrograms, send } from './app-upload.ts'
 import type { InstallFlags } from './flags.ts'
 import { checkFleet } from './fleet-check.ts'
+import { describeLimits } from './health/limits.ts'
 import { awaitHealth, describeSplit } from './health-check.ts'
 import type { Findings } from './machine/installer.ts'
 import { APPS, INSTALLATIONS, KEYS, NETWORK_KEY } from './machine/machine.ts'
@@ -121,7 +122,8 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   await step(describe(app, settings, findings), async () => {
     const signature =
       membership.devices && !flags.local ? await sign(setup, settings, facts) : undefined
-    for (const warning of await target.install(settings, signature)) warn(warning)
+    for (const warning of await target.install(settings, signature, flags.withoutNode === true))
+      warn(warning)
   })
   if (flags.dryRun) return { state: 'planned', name, group }
   if (!findings.isBooted) {
@@ -180,6 +182,8 @@ function changesOf(flags: InstallFlags): Changes {
     exclude,
     programs: program?.flat(),
     capabilities: flags.capability?.flat(),
+    restartBlockedMs: flags.restartBlocked,
+    memoryBytesMax: flags.memoryMax,
     isRoot: flags.withoutRoot ? false : flags.root,
     variables,
   }
@@ -244,6 +248,7 @@ function describe(app: string, settings: Settings, { node, units }: Findings): s
     settings.isRoot ? 'run the programs as root' : '',
     settings.capabilities?.length ? `allow ${settings.capabilities.join(', ')}` : '',
     ...programs.map((one) => `run ${commandOf(one, settings).join(' ')} as ${unitOf(app, one)}`),
+    ...describeLimits(settings),
     `fetch updates for the group ${group} with ${updatesUnitOf(app)}`,
   ].filter((line) => line !== '')
 }

@@ -23,6 +23,10 @@ export interface Settings {
   readonly exclude: readonly string[]
   /** Further capabilities of Linux for the programs, such as `CAP_NET_RAW`. */
   readonly capabilities?: readonly string[] | undefined
+  /** The updater restarts a program that is blocked for longer than this. 0: never. */
+  readonly restartBlockedMs?: number | undefined
+  /** The updater restarts a program that uses more memory than this. 0: no limit. */
+  readonly memoryBytesMax?: number | undefined
   /** Whether the programs run as root. */
   readonly isRoot?: boolean | undefined
 }
@@ -47,6 +51,8 @@ export function merge(...layers: readonly Changes[]): Settings {
   return {
     name: last('name'),
     capabilities: last('capabilities'),
+    restartBlockedMs: last('restartBlockedMs'),
+    memoryBytesMax: last('memoryBytesMax'),
     isRoot: last('isRoot'),
     group: last('group') ?? DEFAULT_GROUP,
     main: last('main') ?? [],

@@ -64,7 +64,10 @@ export function surveyOf(
   const crashes = [...new Map(reported.map((one) => [`${one.code} ${one.subject}`, one])).values()]
   const isLoopHere = ({ code, subject }: Problem) =>
     code === 'peer-restarting' && nodesHere.some(({ name }) => name === subject)
-  const reports = crashes.filter((crash) => !isLoopHere(crash))
+  const reports = withoutBlocked(
+    crashes.filter((crash) => !isLoopHere(crash)),
+    all,
+  )
   const loopsOf = (peer: Peer) =>
     crashes.filter((crash) => isLoopHere(crash) && crash.subject === peer.name && !isTab(peer))
   const answersTo = listing?.isEnforced ? isProvablyCalled : matchesPeer
@@ -97,6 +100,23 @@ export function surveyOf(
   const isBad = ({ state }: Row | DeviceRow) => state === 'problem' || state === 'missing'
   const isWell = doubts.length === 0 && !nodes.some(isBad) && !devices?.some(isBad)
   return { isWell, doubts, nodes, causes: sharedCausesOf(nodes), ...(devices && { devices }) }
+}
+
+/**
+ * Peers can only guess why a node is silent, so the report of its machine's updater replaces
+ * theirs. Reports about nodes with one name stay if more of them are missing than blocked.
+ */
+function withoutBlocked(reports: readonly Problem[], all: readonly PeerStatus[]): Problem[] {
+  const nameOf = ({ subject }: Problem): string => subject.replace(/ \(\w{6}\)$/, '')
+  const problems = all.flatMap((status) => status.problems)
+  return reports.filter((report) => {
+    const count = (among: readonly Problem[], code: string): number =>
+      among.filter((one) => one.code === code && nameOf(one) === nameOf(report)).length
+    return (
+      report.code !== 'peer-missing' ||
+      count(reports, 'peer-missing') > count(problems, 'program-blocked')
+    )
+  })
 }
 
 /** A stricter matchesPeer(), because any device can claim a stable id, or generate uuids until one has the wanted prefix. */

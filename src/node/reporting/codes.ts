@@ -193,6 +193,13 @@ interface Codes {
   'update-failed': Code<'status', 'problem'>
   /** A program that `lyre install` has set up does not keep running, or the command of `lyre fetch --monitor` has failed for a minute. */
   'monitor-failed': Code<'status', 'problem'>
+  /**
+   * The event loop of an installed program stands still, or it hangs before it starts its node.
+   * @see docs/reference/raspberry-pi.md#when-a-program-is-healthy
+   */
+  'program-blocked': Code<'status', 'problem'>
+  /** `--memory-max` or `--restart-blocked` has restarted a program within the last hour. */
+  'program-restarted': Code<'status', 'warning'>
   /** An update waits for disk space or for its publisher, or a new machine finds only a stopped rollout. */
   'update-waiting': Code<'status', 'problem'>
   /** Neither of two versions replaces the other, so no machine switches. @see docs/reference/updates.md#two-publishers */

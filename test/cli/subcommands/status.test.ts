@@ -62,6 +62,16 @@ t.test('a node is missing if it is expected, or if its peers have lost it', asyn
   t.match(lines.slice(1), [/ok$/, /^bed-2 .* missing: bed-2 has fallen silent/, /ok$/])
 })
 
+t.test('a silent node that its updater reports as blocked is not called missing', async (t) => {
+  const { simulation, nodes, status } = await house(t)
+  simulation.crash(nodes[1])
+  nodes[0].report('program-blocked', 'app.service is blocked', { subject: 'bed-2' })
+  await simulation.run(60_000)
+  const { code, text } = await status()
+  t.match([code, text], [1, /bed-2: app.service is blocked/])
+  t.notMatch(text, 'power')
+})
+
 t.test('a command with the name of a missing node does not hide it', async (t) => {
   const { simulation, nodes, status } = await house(t)
   simulation.crash(nodes[1])

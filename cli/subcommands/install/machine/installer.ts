@@ -15,6 +15,7 @@ import {
   type PutAside,
 } from '../../../../src/libraries/files/index.ts'
 import type { ProcessIo } from '../../../shared/process-io.ts'
+import { saveKeptNodes } from '../health/kept-nodes.ts'
 import { packageOf } from '../lyre-package-files.ts'
 import type { Changes, Settings } from '../settings.ts'
 import { type FoundUnit, findUnits, preserve, refuseForeign, settingsOf } from './existing-units.ts'
@@ -139,7 +140,7 @@ export class Installer {
   }
 
   /** Switches to the files that have arrived, and starts the services. @returns warnings. */
-  install(settings: Settings, signature?: Proof | null): Promise<string[]> {
+  install(settings: Settings, signature?: Proof | null, isWithoutNode = false): Promise<string[]> {
     const [machine, app] = [this.#machine, this.#app]
     return this.#locked(async () => {
       if (machine.read(`${this.#incoming}/${BEGUN}`) === undefined) {
@@ -173,7 +174,12 @@ export class Installer {
       warnings.push(...(await this.#linkCommand(app)))
       if (isBooted) {
         await machine.run('systemctl', 'daemon-reload')
-        this.#services = new Services(machine, [...units.keys()])
+        this.#services = new Services(machine, {
+          app,
+          units: [...units.keys()],
+          settings,
+          isExempt: isWithoutNode,
+        })
         await this.#services.restart()
       }
       // Skip the cleanup if this process runs from the former generation (with --local), because it may still load files from there.
@@ -203,6 +209,7 @@ export class Installer {
     return this.#locked(async () => {
       const isBooted = await this.#isBooted()
       await machine.remove(currentOf(app))
+      await saveKeptNodes(machine, app, new Map())
       await this.#removeUnits(findUnits(machine, app), isBooted)
       if (isBooted) await machine.run('systemctl', 'daemon-reload')
       const apps = machine.list(INSTALLATIONS)

@@ -16,8 +16,6 @@ import {
   dataScript,
   type Installation,
   joinScript,
-  monitorScript,
-  trialScript,
   unitsOf,
   variablesFile,
 } from './systemd-units.ts'
@@ -81,8 +79,6 @@ export async function writeGeneration(
   // Only root may read these two files, because variables may contain passwords.
   await put('settings.json', `${JSON.stringify(settings, undefined, 2)}\n`, 0o600)
   await put('variables', variablesFile(variables), 0o600)
-  await put('trial.sh', trialScript(installation))
-  await put('monitor.sh', monitorScript(installation))
   await put('data.sh', selectBuildsScript(app) + dataScript(app))
   await put('lyre.sh', commandScript(app, shared), 0o755)
   // Always write this script, because the unit of an invited machine refers to it until a later installation replaces that unit.

@@ -1,5 +1,6 @@
 // Generates the systemd units, and the shell scripts that the units and users run.
 
+import { HEARTBEAT_VARIABLE, heartbeatFolderOf } from '../health/heartbeats.ts'
 import { commandOf, type Program, type Settings, type Variable } from '../settings.ts'
 import { APPS, currentOf, INVITATION, KEY_GROUP, NETWORK_KEY } from './machine.ts'
 import { privilegeLines } from './program-user.ts'
@@ -51,6 +52,9 @@ function programUnit({ app, settings, groups }: Installation, program: Program):
     `WorkingDirectory=${APPS}/${app}`,
     ...privilegeLines(app, settings, groups),
     `RuntimeDirectory=lyre-${state.replace('/', '@')}`,
+    `Environment=${HEARTBEAT_VARIABLE}=${heartbeatFolderOf(unitOf(app, program))}`,
+    '# If memory runs out, the kernel ends a program, so that the updater can still roll back.',
+    'OOMScoreAdjust=500',
     `StateDirectory=${state}`,
     'StateDirectoryMode=0750',
     `Environment=LYRE_STATE=/var/lib/${state} HOME=/var/lib/${state}`,
@@ -61,13 +65,11 @@ function updatesUnit({ app, settings: { name, group }, isInvited }: Installation
   const current = currentOf(app)
   const flags = [
     `${unitWord(`--group=${group}`)} ${name === undefined ? '--name=%H' : unitWord(`--name=${name}`)}`,
-    `--to ${APPS} --overwrite --packages --watch --trial 5m --installation ${current}`,
-    `--then "sh ${current}/trial.sh" --check "sh ${current}/trial.sh"`,
-    `--monitor "sh ${current}/monitor.sh"`,
+    `--to ${APPS} --overwrite --packages --watch --installation ${current}`,
   ]
   return unit(app, updatesUnitOf(app), `Lyre updates of ${app}`, [
     `ExecStart=${isInvited ? `/bin/sh ${current}/join.sh ` : ''}${current}/node ${current}/${MAIN} fetch ${app} ${flags.join(' \\\n  ')}`,
-    `RuntimeDirectory=${app}-updates`,
+    'OOMScoreAdjust=-900',
     '# Only lyre fetch gets SIGTERM, so it can tell a shutdown from a failed trial.',
     'KillMode=mixed',
   ])
@@ -92,71 +94,6 @@ RestartSec=5
 
 [Install]
 WantedBy=multi-user.target
-`
-}
-
-/** The command of `--then` and `--check`. It is a shell script because a check runs every two seconds, and Node.js starts slowly. */
-export function trialScript({ app, settings }: Installation): string {
-  return `# Restarts the programs for a trial. A check fails unless the same processes still run, because systemd restarts those that crash.
-units='${settings.programs.map((one) => unitOf(app, one)).join(' ')}'
-
-check() {
-  read -r now _ < /proc/uptime
-  now=\${now%.*} pids=
-  for unit in $units; do
-    seen=$RUNTIME_DIRECTORY/$unit
-    state=$(echo $(systemctl show --property=SubState,InvocationID,MainPID "$unit"))
-    pid=\${state#*MainPID=}
-    pids="$pids \${pid%% *}" at=0 before=
-    [ -f "$seen" ] && read -r at before < "$seen"
-    # A deploy of the same files checks without a trial, and an earlier probation says nothing about that.
-    [ -n "$before" ] && [ $((now - at)) -lt 120 ] || before=$state
-    case $state in *SubState=running*) [ "$state" = "$before" ] && echo "$now $state" > "$seen" && continue ;; esac
-    rm -f "$seen"
-    id=\${before#*InvocationID=}
-    journalctl --sync
-    journalctl --quiet --no-pager --output=cat --lines=40 "_SYSTEMD_INVOCATION_ID=\${id%% *}" >&2
-    echo "$unit has ended" >&2
-    exit 1
-  done
-}
-
-[ "$LYRE_UPDATE_STEP" = check ] && { check; exit 0; }
-for unit in $units; do rm -f "$RUNTIME_DIRECTORY/$unit"; done
-systemctl restart $units
-check
-# A slow machine could spend the whole probation on loading. So the trial lasts until the programs mostly wait, or for two minutes.
-end=$((now + 120)) quiet=0 busy=0
-while [ $quiet -lt 3 ] && [ $now -lt $end ]; do
-  sleep 1
-  last=$busy busy=0 quiet=$((quiet + 1))
-  for pid in $pids; do
-    read -r ran waited _ < /proc/$pid/schedstat && busy=$((busy + (ran + waited) / 1000000))
-    read -r line < /proc/$pid/stat && case $line in *') '[RD]' '*) quiet=0 ;; esac
-  done 2> /dev/null
-  since=$now
-  check
-  [ $((busy - last)) -lt $((now > since ? 500 * (now - since) : 500)) ] || quiet=0
-done
-`
-}
-
-/** The command of `--monitor`. It fails if a program has crashed, or has restarted since the last run. One that was stopped is no fault. */
-export function monitorScript({ app, settings }: Installation): string {
-  return `code=0
-for unit in ${settings.programs.map((one) => shellWord(unitOf(app, one))).join(' ')}; do
-  seen=$RUNTIME_DIRECTORY/$unit.monitor before=
-  state=$(echo $(systemctl show --property=SubState,InvocationID "$unit"))
-  [ -f "$seen" ] && read -r before < "$seen"
-  echo "$state" > "$seen"
-  case $state in
-    *SubState=dead|*'SubState=dead '*) continue ;;
-    *SubState=running*) [ "$state" = "\${before:-$state}" ] && continue ;;
-  esac
-  echo "$unit does not keep running: see journalctl --unit $unit"
-  code=1
-done
-exit $code
 `
 }
 

@@ -16,6 +16,14 @@ export interface InstalledApp {
   readonly settings: Settings
 }
 
+/**
+ * The installation whose trial a command of `--then` runs. A unit of Lyre 0.5 has that in place of
+ * `--installation`, and a power cut in an upgrade can leave it with a later generation.
+ */
+export function installationIn(command: string | undefined): string | undefined {
+  return /^sh (\/opt\/lyre\/\.install\/[^/]+\/current)\/trial\.sh$/.exec(command ?? '')?.[1]
+}
+
 /** @param folder the link to the active generation. @throws UsageError if it has no settings. */
 export function openInstalledApp(folder: string): InstalledApp {
   const path = resolve(folder)

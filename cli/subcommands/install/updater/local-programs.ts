@@ -18,7 +18,8 @@ export function localProgramsOf(
     read: (name, range, signal) =>
       readJournal({ ...range, unit: unitOf(app, { name }), bootId }, signal),
     async restart(name) {
-      const services = new Services(machine, [unitOf(app, { name })])
+      const units = [unitOf(app, { name })]
+      const services = new Services(machine, { app, units, settings, isExempt: false })
       await services.restart()
       await services.settle()
       await services.check()

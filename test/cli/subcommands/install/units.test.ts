@@ -4,11 +4,11 @@ import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import t from 'tap'
 import {
-  trialScript,
   unitsOf,
   variablesFile,
 } from '../../../../cli/subcommands/install/machine/systemd-units.ts'
 import { merge, parsePrograms } from '../../../../cli/subcommands/install/settings.ts'
+import { installationIn } from '../../../../cli/subcommands/install/updater/installed-app.ts'
 import { NEEDS_PROC } from '../../../support/platform.ts'
 
 const ODD = 'a "b" \\ $HOME `id` %h;'
@@ -25,49 +25,22 @@ t.test('arguments and variables stay text', NEEDS_PROC, async (t) => {
   t.equal(spawnSync('sh', ['-c', script], { encoding: 'utf8' }).stdout, ODD)
 })
 
-t.test('a version passes only while the processes of its trial run', NEEDS_PROC, async (t) => {
-  const RUNTIME_DIRECTORY = t.testdir()
-  const step = (LYRE_UPDATE_STEP: string, state: string, id: string) => {
-    const mocks = `systemctl() { [ $1 = restart ] || printf 'SubState=${state}\\nInvocationID=${id}\\n'; }; sleep() { :; }; journalctl() { echo "$5"; }`
-    const env = { PATH: process.env.PATH, RUNTIME_DIRECTORY, LYRE_UPDATE_STEP }
-    const { status, stderr } = spawnSync('sh', ['-c', `${mocks}\n${trialScript(INSTALLATION)}`], {
-      env,
-      encoding: 'utf8',
-    })
-    return status === 0 || stderr.trim()
-  }
-  const failure = '_SYSTEMD_INVOCATION_ID=a\napp@pump.service has ended'
-  t.equal(step('check', 'running', 'z'), true, 'a check without a trial')
-  t.same([step('trial', 'running', 'a'), step('check', 'running', 'a')], [true, true])
-  t.equal(
-    step('check', 'running', 'b'),
-    failure,
-    'systemd has restarted it, and the lines are those of the crash',
-  )
-  t.equal(step('trial', 'auto-restart', 'a'), failure, 'it does not start')
+t.test('heartbeats go to the folder that systemd keeps in memory', async (t) => {
+  const unit = unitsOf(INSTALLATION).get('app@pump.service')
+  t.match(unit, 'RuntimeDirectory=lyre-app@pump\n')
+  t.match(unit, 'LYRE_HEARTBEAT_FOLDER=/run/lyre-app@pump\n')
 })
 
-t.test(
-  'a trial waits for a program that loads slowly, and so sees it crash',
-  NEEDS_PROC,
-  async (t) => {
-    const env = {
-      PATH: process.env.PATH,
-      RUNTIME_DIRECTORY: t.testdir(),
-      LYRE_UPDATE_STEP: 'trial',
-    }
-    // The shell itself is the program, which runs when it looks. It crashes in the tenth round.
-    const mocks = `count=0
-    sleep() { count=$((count + 1)); }
-    systemctl() { [ $1 = restart ] || echo SubState=$([ $count -lt 10 ] && echo running || echo dead) MainPID=$$; }
-    journalctl() { :; }`
-    const { status, stderr } = spawnSync('sh', ['-c', `${mocks}\n${trialScript(INSTALLATION)}`], {
-      env,
-      encoding: 'utf8',
-    })
-    t.same([status, stderr], [1, 'app@pump.service has ended\n'])
-  },
-)
+t.test('the kernel ends a program before the updater', async (t) => {
+  t.match(unitsOf(INSTALLATION).get('app@pump.service'), /^OOMScoreAdjust=\d/m)
+  t.match(unitsOf(INSTALLATION).get('app-updates.service'), /^OOMScoreAdjust=-/m)
+})
+
+t.test('an updater finds its installation in a unit of Lyre 0.5', async (t) => {
+  const folder = '/opt/lyre/.install/shop/current'
+  t.equal(installationIn(`sh ${folder}/trial.sh`), folder)
+  t.equal(installationIn('sh /home/ada/trial.sh'), undefined)
+})
 
 const isAbsent = spawnSync('systemd-analyze', ['--version']).error !== undefined
 const skip = isAbsent && 'there is no systemd-analyze here; the Debian package systemd has it'

@@ -1,0 +1,105 @@
+// The trial and the check with which the installed updater tests a deployed version.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Trial } from '../../../../src/libraries/files/index.ts'
+import { lastLinesOf } from '../../files/output-tail.ts'
+import { type KeptNodes, readKeptNodes } from '../health/kept-nodes.ts'
+import { ProgramError, StartTrial } from '../health/start-trial.ts'
+import { APPS } from '../machine/machine.ts'
+import { variablesOf } from '../machine/runtime-folder.ts'
+import { unitOf } from '../machine/systemd-units.ts'
+import type { InstalledApp } from './installed-app.ts'
+
+/** A shutdown stops the programs and the updater within this time, and is no failed trial. */
+const SHUTDOWN_MS = 1_000
+/** Shorter values, such as 1 or true, are no secrets, and would garble a message. */
+const SECRET_LENGTH_MIN = 6
+
+type Pause = (ms: number, signal: AbortSignal | undefined) => Promise<unknown>
+
+/** Tests one update after the other. */
+export class DeployTrials {
+  readonly #installed: InstalledApp
+  readonly #pause: Pause
+  #current: StartTrial | undefined
+  /** The signal of the step that runs. */
+  #signal: AbortSignal | undefined
+  /** The nodes of the version that a rollback would restore. */
+  #formerNodes: KeptNodes = new Map()
+
+  constructor(installed: InstalledApp, pause: Pause = (ms, signal) => sleep(ms, 0, { signal })) {
+    this.#installed = installed
+    this.#pause = pause
+  }
+
+  /** Restarts the programs, and waits until they have loaded. @throws Error if one fails. */
+  async trial({ isReturn, attempt, signal }: Trial): Promise<void> {
+    const { machine, app } = this.#installed
+    const isExempt = isReturn || this.#isWithoutNode()
+    const trial = this.#begin(isExempt)
+
+    // In a repeated trial, the running programs may be those of the new version.
+    if (!isReturn) {
+      this.#formerNodes = attempt === 1 ? await trial.findKeptNodes() : readKeptNodes(machine, app)
+    }
+    await trial.expect(isExempt && !isReturn ? new Map() : this.#formerNodes)
+
+    await trial.restart()
+    await this.#explain(signal, () => trial.settle())
+  }
+
+  /** @throws Error if a program has failed. */
+  async check({ signal }: Trial): Promise<void> {
+    let trial = this.#current
+    // A deploy of the same files checks without a trial.
+    if (trial === undefined) {
+      trial = this.#begin(this.#isWithoutNode())
+      await trial.expect(await trial.findKeptNodes())
+    }
+    await this.#explain(signal, () => trial.check())
+  }
+
+  /** The update has passed or failed. */
+  end(): void {
+    this.#current = undefined
+  }
+
+  #begin(isExempt: boolean): StartTrial {
+    const { machine, app, settings } = this.#installed
+    const units = settings.programs.map((program) => unitOf(app, program))
+    const pause = (ms: number): Promise<unknown> => this.#pause(ms, this.#signal)
+    this.#current = new StartTrial(machine, { app, units, settings, isExempt, pause })
+    return this.#current
+  }
+
+  #isWithoutNode(): boolean {
+    const { machine, app } = this.#installed
+    try {
+      return JSON.parse(machine.read(`${APPS}/${app}/.lyre-facts.json`) ?? '').withoutNode === true
+    } catch {
+      return false
+    }
+  }
+
+  /** Runs a step, and adds the program's last lines to its failure. */
+  async #explain(signal: AbortSignal, step: () => Promise<void>): Promise<void> {
+    this.#signal = signal
+    try {
+      await step()
+    } catch (error) {
+      await this.#pause(SHUTDOWN_MS, signal)
+      if (!(error instanceof ProgramError)) throw error
+      await this.#installed.machine.attempt('journalctl', '--sync')
+      const lines = lastLinesOf(this.#hideVariables(await error.run.output()))
+      throw lines === '' ? error : new Error(`${error.message}. It printed: ${lines}`)
+    }
+  }
+
+  /** All peers can read why a version has failed, and errors often quote their input. */
+  #hideVariables(output: string): string {
+    const { machine, app, settings } = this.#installed
+    return variablesOf(machine, app, settings)
+      .filter(([, value]) => value.length >= SECRET_LENGTH_MIN)
+      .reduce((text, [name, value]) => text.replaceAll(value, () => `$${name}`), output)
+  }
+}

@@ -1,0 +1,168 @@
+// Watches the programs between updates. One that crashes, hangs or is blocked cannot report that,
+// so the updater does. It also restarts a program that exceeds a limit of the settings.
+
+import type { Lyre } from '../../../../src/index.ts'
+import { ownLocationIn } from '../../files/output-tail.ts'
+import { readKeptNodes, saveKeptNodes } from '../health/kept-nodes.ts'
+import { uptimeMsOf } from '../health/processes.ts'
+import { ProgramRun } from '../health/program-run.ts'
+import {
+  allowFor,
+  blockedNodesOf,
+  type Fault,
+  faultOf,
+  LOADING_MS,
+  loadMsOf,
+  type Observation,
+} from '../health/rules.ts'
+import { unitOf } from '../machine/systemd-units.ts'
+import type { InstalledApp } from './installed-app.ts'
+
+const ROUND_MS = 1_000
+/** How often systemd is asked for a program that does not run. */
+const SEARCH_MS = 5_000
+/** Shorter than the 10 s after which peers report a silent node as missing. */
+const BLOCKED_MS = 8_000
+/** A program keeps running if it has not ended for this time. */
+const RECOVERED_MS = 20_000
+/** How long a program has to keep ending, because an update and its rollback restart it too. */
+const FAILING_MS = 60_000
+/** How long `lyre status` shows a restart. */
+const RESTART_SHOWN_MS = 3_600_000
+/** After a pause of the whole machine, a program needs a moment for its next heartbeat. */
+const FAULT_ROUNDS = 3
+
+type Reporter = Pick<Lyre, 'report' | 'every'>
+type Report = Parameters<Lyre['report']>
+
+/** Watches all programs until the node stops. @param print writes to the updater's journal. */
+export function monitorPrograms(
+  lyre: Reporter,
+  installed: InstalledApp,
+  print: (line: string) => void,
+): void {
+  const { app, settings } = installed
+  const monitors = settings.programs.map(
+    (one) => new ProgramMonitor(installed, unitOf(app, one), print),
+  )
+  let endings = new Map<string, () => void>()
+
+  const round = async (): Promise<void> => {
+    const reports: Report[] = []
+    for (const monitor of monitors) reports.push(...(await monitor.poll()))
+
+    const former = endings
+    endings = new Map(
+      reports.map(([code, text, options]) => [
+        `${code} ${options?.subject}`,
+        lyre.report(code, text, options),
+      ]),
+    )
+    for (const [key, end] of former) if (!endings.has(key)) end()
+  }
+  void lyre.every(ROUND_MS, round, { name: 'the monitor of the programs' })
+}
+
+/** A report that lasts for some time after its event. */
+interface Event {
+  readonly report: Report
+  readonly endsAt: number
+}
+
+/** Watches one program, over all its runs. */
+class ProgramMonitor {
+  readonly #installed: InstalledApp
+  readonly #unit: string
+  readonly #print: (line: string) => void
+  #run: ProgramRun | undefined
+  #searchAt = 0
+  #faultCount = 0
+  #crash: Event | undefined
+  #restart: Event | undefined
+
+  constructor(installed: InstalledApp, unit: string, print: (line: string) => void) {
+    this.#installed = installed
+    this.#unit = unit
+    this.#print = print
+  }
+
+  /** @returns what is wrong now. */
+  async poll(): Promise<Report[]> {
+    const now = uptimeMsOf(this.#installed.machine)
+    const run = await this.#follow(now)
+    const seen = run.observe()
+    const reports = seen === undefined ? [] : await this.#judge(run, seen)
+    const events = [this.#crash, this.#restart]
+    return [...reports, ...events.flatMap((one) => (one && now < one.endsAt ? [one.report] : []))]
+  }
+
+  /** Finds the next run if the last one has ended. A stop on purpose is no fault. */
+  async #follow(now: number): Promise<ProgramRun> {
+    const unit = this.#unit
+    const former = this.#run
+    if (former !== undefined && (!former.hasEnded || now < this.#searchAt)) return former
+
+    this.#searchAt = now + SEARCH_MS
+    this.#faultCount = 0
+    this.#run = await ProgramRun.find(this.#installed.machine, unit)
+    if (this.#run.isStopped) this.#crash = undefined
+    else if (former !== undefined) {
+      // Tabs can read problems, so show no output besides the location.
+      const location = ownLocationIn(await former.output())
+      const where = location === undefined ? '' : `, and fails at ${location}`
+      const text = `${unit} does not keep running${where}: see journalctl --unit ${unit}`
+      const report: Report = ['monitor-failed', text, { subject: unit, afterMs: FAILING_MS }]
+      this.#crash = { report, endsAt: now + RECOVERED_MS }
+    }
+    return this.#run
+  }
+
+  async #judge(run: ProgramRun, seen: Observation): Promise<Report[]> {
+    const { memoryBytesMax, restartBlockedMs } = this.#installed.settings
+    const nodeDueAt = seen.startedAt + allowFor(LOADING_MS, await this.#expectedLoadMs(seen))
+
+    const blockedMs = restartBlockedMs || Number.POSITIVE_INFINITY
+    const excess = faultOf(seen, {
+      memoryBytesMax,
+      blockedMs,
+      needsNode: seen.now > nodeDueAt + blockedMs,
+    })
+    this.#faultCount = excess === undefined ? 0 : this.#faultCount + 1
+    if (excess !== undefined && this.#faultCount >= FAULT_ROUNDS)
+      await this.#restartFor(run, excess, seen.now)
+
+    const fault = faultOf(seen, { blockedMs: BLOCKED_MS, needsNode: seen.now > nodeDueAt })
+    if (fault === undefined) return []
+    const names = blockedNodesOf(seen, BLOCKED_MS).map(({ name }) => name)
+    const advice = restartBlockedMs ? 'The updater will restart it' : 'Restart it with lyre restart'
+    const text = `${this.#unit} ${fault.text}. ${advice}`
+    const subjects = names.length > 0 ? names : [this.#unit]
+    return subjects.map((subject) => ['program-blocked', text, { subject }])
+  }
+
+  /** Also remembers a node that has lasted. @returns undefined if the program needs no node. */
+  async #expectedLoadMs(seen: Observation): Promise<number | undefined> {
+    const { machine, app } = this.#installed
+    const kept = readKeptNodes(machine, app)
+    const loadMs = loadMsOf(seen)
+    const hasLasted = loadMs !== undefined && seen.now - seen.startedAt - loadMs > LOADING_MS
+    if (hasLasted && !kept.has(this.#unit)) {
+      await saveKeptNodes(machine, app, new Map(kept).set(this.#unit, loadMs))
+    }
+    // A program may stop its node on purpose, and peers report a node that has crashed.
+    return seen.hasEndedNode ? undefined : kept.get(this.#unit)
+  }
+
+  async #restartFor(run: ProgramRun, fault: Fault, now: number): Promise<void> {
+    const unit = this.#unit
+    const reason =
+      fault.kind === 'memory' ? fault.text : 'was blocked for longer than --restart-blocked allows'
+    const text = `${unit} was restarted, because it ${reason}`
+    const report: Report = ['program-restarted', text, { subject: unit, severity: 'warning' }]
+    this.#restart = { report, endsAt: now + RESTART_SHOWN_MS }
+    this.#print(text)
+
+    await run.kill()
+    await this.#installed.machine.attempt('systemctl', 'restart', unit)
+  }
+}

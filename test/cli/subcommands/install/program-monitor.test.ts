@@ -1,0 +1,76 @@
+/** How the installed updater watches the programs between updates. */
+
+import t from 'tap'
+import { monitorPrograms } from '../../../../cli/subcommands/install/updater/program-monitor.ts'
+import { createPi } from '../../../support/installed-programs.ts'
+import { NEEDS_PROC } from '../../../support/platform.ts'
+
+/** @returns a function that lets seconds pass, and returns the problems then. */
+function watch(pi): (seconds: number) => Promise<string> {
+  const problems = new Map<string, string>()
+  let round: () => Promise<void>
+  const lyre = {
+    every(_, given) {
+      round = given
+    },
+    report(code, text, { subject }) {
+      problems.set(code, `${code} ${subject}: ${text}`)
+      return () => problems.delete(code)
+    },
+  }
+  monitorPrograms(lyre as never, pi.installed, () => {})
+  return async (seconds) => {
+    for (let count = 0; count < seconds; count++) await pi.pause(1_000).then(round)
+    return [...problems.values()].join('\n')
+  }
+}
+
+t.test('a program that crashes is a problem, and a stopped one is none', NEEDS_PROC, async (t) => {
+  const pi = createPi(t, { crashesAt: 3, output: 'Error: secret\n    at /app/a.js:7:1\n' })
+  const after = watch(pi)
+  t.equal(await after(2), '')
+  t.match(
+    await after(5),
+    /^monitor-failed .* does not keep running, and fails at \/app\/a.js:7: see/,
+  )
+  pi.version = {}
+  pi.start()
+  t.match(await after(10), 'monitor-failed', 'it may crash again')
+  t.equal(await after(20), '')
+  pi.isStopped = true
+  t.equal(await after(6), '')
+})
+
+t.test('a blocked node is reported by its name, and left alone', NEEDS_PROC, async (t) => {
+  const pi = createPi(t, { nodeAt: 0, blocked: [1, 30] })
+  const after = watch(pi)
+  t.equal(await after(6), '')
+  t.match(await after(5), /^program-blocked pump: app.service is blocked/)
+  t.same([await after(20), pi.commands], ['', []])
+})
+
+t.test('a node whose process has ended is not blocked', NEEDS_PROC, async (t) => {
+  t.equal(await watch(createPi(t, { nodeAt: 0, childEndsAt: 2 }))(15), '')
+})
+
+t.test('a program that hangs at a later start is reported', NEEDS_PROC, async (t) => {
+  const pi = createPi(t, { nodeAt: 0 })
+  await watch(pi)(125)
+  pi.version = {}
+  pi.start()
+  t.match(await watch(pi)(125), /^program-blocked app.service: .* has no node/)
+})
+
+t.test('the settings restart a program that is blocked or too large', NEEDS_PROC, async (t) => {
+  for (const [behaviour, settings, flag] of [
+    [{ nodeAt: 0, blocked: [0, 999] }, { restartBlockedMs: 20_000 }, '--restart-blocked'],
+    [{ leak: 1 }, { memoryBytesMax: 20 * 2 ** 20 }, '--memory-max'],
+  ] as const) {
+    const pi = createPi(t, behaviour, settings)
+    const after = watch(pi)
+    await after(20)
+    t.same(pi.commands, [])
+    t.match(await after(5), RegExp(`program-restarted .*${flag}`))
+    t.same(pi.commands, ['kill', 'restart'])
+  }
+})
