@@ -110,7 +110,7 @@ class ProgramMonitor {
       // Tabs can read problems, so show no output besides the location.
       const location = ownLocationIn(await former.output())
       const where = location === undefined ? '' : `, and fails at ${location}`
-      const text = `${unit} does not keep running${where}: see journalctl --unit ${unit}`
+      const text = `${unit} does not keep running${where}: see why with lyre output`
       const report: Report = ['monitor-failed', text, { subject: unit, afterMs: FAILING_MS }]
       this.#crash = { report, endsAt: now + RECOVERED_MS }
     }
