@@ -12,6 +12,8 @@ export const TURN_MAX = 64
 export const PROBATION_MS = 30_000
 /** The longest delay that setTimeout() accepts. */
 export const PROBATION_MS_MAX = 2 ** 31 - 1
+/** How the deploy id of a rollback begins. It has no files of its own, and the id is signed. */
+export const ROLLBACK_PREFIX = 'bacbac'
 const REASON_LENGTH_MAX = 300
 const DEPLOY_ID = /^[\da-f]{16}$/
 /** In the order in which they follow each other. */

@@ -21,6 +21,8 @@ export interface VersionFacts {
   readonly exclude?: readonly string[] | undefined
   /** The files and folders that only the programs and root may read, relative to the folder. */
   readonly private?: readonly string[] | undefined
+  /** Whether a program may pass its trial although it no longer keeps a node. */
+  readonly withoutNode?: boolean | undefined
   /** The packages for which a machine uses its own build. */
   readonly native?: readonly NativePackage[] | undefined
   /** The folders of the packages with addons that the program can do without. */
@@ -47,6 +49,7 @@ const VERSION_GRAMMAR: Grammar<VersionFacts> = {
   private: isStringList,
   native: (value) => Array.isArray(value) && value.every(isNativePackage),
   optionalAddons: isStringList,
+  withoutNode: (value) => typeof value === 'boolean',
 }
 
 const INSTALLATION_GRAMMAR: Grammar<InstallationFacts> = {

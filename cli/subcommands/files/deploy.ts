@@ -39,6 +39,7 @@ interface DeploySettings extends NodeSettings {
   /** Whether to send the application's packages too. If undefined, they are sent when a machine asks for them. */
   readonly packages?: boolean
   readonly withoutPackages?: boolean
+  readonly withoutNode?: true
   readonly expect?: readonly string[]
   readonly batch?: number
   /** In milliseconds. */
@@ -57,6 +58,7 @@ export function declare(subcommand: Subcommand): void {
     .option('--exclude <pattern>', 'leave out what matches, as in .gitignore', listed)
     .option('--packages', 'also send its packages (default: if a machine asks for them)')
     .option('--without-packages', 'send only the folder')
+    .option('--without-node', 'accept a program that no longer keeps a node')
     .option('--expect <peers>', 'machines that have to get it: pi1,pi2', commaSeparated(parseText))
     .option(
       '--probation <duration>',
@@ -124,7 +126,7 @@ function run(
       'warning',
       ({ code, text }) => code === 'offer-failed' && !report.hasBegun && warn(sanitize(text)),
     )
-    const report = new RolloutReport(visit)
+    const report = new RolloutReport(visit, settings.withoutNode)
     const reading = showReading(visit)
     const stages = {
       signal,
@@ -155,6 +157,7 @@ function run(
               data,
               notData,
               packages: settings.withoutPackages ? false : settings.packages,
+              facts: { withoutNode: settings.withoutNode },
               onProgress: reading.onProgress,
             })
       report.end(rollout, true)

@@ -17,6 +17,7 @@ const LOOP_CODES = ['round-failed', 'round-stuck']
 export class RolloutReport {
   readonly #visit: Visit
   readonly #progress: ProgressBar
+  readonly #isWithoutNode: boolean
   readonly #watch: StatusWatch
   readonly #volatile: VolatileMachines
   #last: Rollout | undefined
@@ -25,7 +26,8 @@ export class RolloutReport {
   /** The last printed state of each machine, by uuid. */
   #reported = new Map<string, string>()
 
-  constructor(visit: Visit) {
+  constructor(visit: Visit, isWithoutNode = false) {
+    this.#isWithoutNode = isWithoutNode
     this.#visit = visit
     this.#progress = new ProgressBar(visit.network)
     this.#watch = visit.lyre.watchStatus()
@@ -85,7 +87,7 @@ export class RolloutReport {
         `the version had no probation on ${namesOf(unchecked)}: add --check COMMAND to lyre fetch there`,
       )
     }
-    this.#warnOfVanished(machines)
+    if (!this.#isWithoutNode) this.#warnOfVanished(machines)
     this.#warnOfLoops(machines)
     for (const [text, names] of this.#volatile.among(machines)) {
       warn(`on ${listOf(names)}, ${sanitize(text)} there`)

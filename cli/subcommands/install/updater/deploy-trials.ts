@@ -33,9 +33,9 @@ export class DeployTrials {
   }
 
   /** Restarts the programs, and waits until they have loaded. @throws Error if one fails. */
-  async trial({ isReturn, attempt, signal }: Trial): Promise<void> {
+  async trial({ isReturn, isBack, attempt, signal }: Trial): Promise<void> {
     const { machine, app } = this.#installed
-    const isExempt = isReturn || this.#isWithoutNode()
+    const isExempt = isReturn || isBack || this.#isWithoutNode()
     const trial = this.#begin(isExempt)
 
     // In a repeated trial, the running programs may be those of the new version.
@@ -49,11 +49,11 @@ export class DeployTrials {
   }
 
   /** @throws Error if a program has failed. */
-  async check({ signal }: Trial): Promise<void> {
+  async check({ isBack, signal }: Trial): Promise<void> {
     let trial = this.#current
     // A deploy of the same files checks without a trial.
     if (trial === undefined) {
-      trial = this.#begin(this.#isWithoutNode())
+      trial = this.#begin(isBack || this.#isWithoutNode())
       await trial.expect(await trial.findKeptNodes())
     }
     await this.#explain(signal, () => trial.check())

@@ -5,7 +5,7 @@ import { bytesToUuid } from '../../../../protocol/base/bytes.ts'
 import { supersede } from '../../../../protocol/files/ancestry.ts'
 import { offerKey, TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
 import { FLEET_SUBSCRIPTION } from '../../../../protocol/files/fleet.ts'
-import { PROBATION_MS } from '../../../../protocol/files/releases.ts'
+import { PROBATION_MS, ROLLBACK_PREFIX } from '../../../../protocol/files/releases.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { filesOf } from '../../files/hub.ts'
 import { usualSeries } from '../../files/series-id.ts'
@@ -75,7 +75,7 @@ export async function runDeploy(
 
     const version = snapshot?.version ?? history.previous()
     const release = {
-      mark: bytesToUuid(lyre.randomBytes(16)).slice(0, 16),
+      mark: `${snapshot ? '' : ROLLBACK_PREFIX}${bytesToUuid(lyre.randomBytes(16))}`.slice(0, 16),
       ...paths,
       probationMs,
       stage: 'staged',

@@ -1,6 +1,7 @@
 // Takes one version through fetch, switch and trial, and owns the stored state. The updater chooses the version.
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
+import { ROLLBACK_PREFIX } from '../../../../protocol/files/releases.ts'
 import { shorten } from '../../../../protocol/files/shortened-text.ts'
 import {
   afterTrial,
@@ -326,7 +327,15 @@ export class Installer {
   async #checkAgain({ version, name, from }: VersionSource): Promise<void> {
     const { needsStart } = this.#state
     const { options, trials } = this.#context
-    const facts = { id: version.id, name, from, folder: options.to, isReturn: false, attempt: 1 }
+    const facts = {
+      id: version.id,
+      name,
+      from,
+      folder: options.to,
+      isReturn: false,
+      attempt: 1,
+      ...this.#direction(version),
+    }
     if (trials === undefined || !triesVersions(options)) return
     const before = await listPrograms(this.#versions.root.disk)
     let failure: string | undefined
@@ -447,13 +456,26 @@ export class Installer {
     if (attempts > ATTEMPTS_MAX) return `its trial was interrupted ${ATTEMPTS_MAX} times`
     if (kind === 'trial') this.#context.report('trying')
     const facts = { id: idOf(version), name, from, folder: options.to }
-    const trial = { ...facts, isReturn: kind === ROLLBACK, attempt: attempts }
+    const trial = {
+      ...facts,
+      isReturn: kind === ROLLBACK,
+      attempt: attempts,
+      ...this.#direction(version),
+    }
     const isDeploy = kind === 'trial' && version.release !== undefined
     const before = isDeploy ? await listPrograms(this.#versions.root.disk) : undefined
     const failure =
       (await tryVersion(trials, trial, version.release?.probationMs)) ??
       (before && (await this.#findStale(version, before)))
     return failure && shorten(failure, REASON_LENGTH_MAX)
+  }
+
+  /** An earlier Lyre does not mark its rollbacks, so the previous version counts too. */
+  #direction(version: Version): { readonly isBack?: true } {
+    const mark = version.release?.mark
+    if (mark === undefined) return {}
+    const isBack = mark.startsWith(ROLLBACK_PREFIX) || isSame(this.#state.previous, version)
+    return isBack ? { isBack } : {}
   }
 
   /** Waits for programs of former versions to exit. @returns a failure message if one keeps running. */

@@ -72,6 +72,8 @@ export interface Trial {
   readonly folder: string
   /** Whether this is the previous version, after a rollback. */
   readonly isReturn: boolean
+  /** Set if a deploy goes back to an earlier version, as `lyre deploy --back` does. */
+  readonly isBack?: true | undefined
   /** Counts from 1, and grows when a crash or a restart has interrupted the trial. */
   readonly attempt: number
   /** Aborted when the time is over, or the updates end. */

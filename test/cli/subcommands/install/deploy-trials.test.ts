@@ -60,6 +60,7 @@ t.test('a long computation passes, and a blocked event loop fails', NEEDS_PROC, 
 t.test('the flag, --back and an earlier Lyre end the need of a node', NEEDS_PROC, async (t) => {
   for (const [file, text, facts] of [
     ['.lyre-facts.json', '{"withoutNode":true}', {}],
+    ['main.js', '', { isBack: true }],
     ['node_modules/lyre/index.js', '"lyre-visitor"', {}],
   ] as const) {
     const pi = createPi(t, HEALTHY)

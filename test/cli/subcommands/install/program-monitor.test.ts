@@ -1,6 +1,10 @@
 /** How the installed updater watches the programs between updates. */
 
 import t from 'tap'
+import {
+  parseMemoryMax,
+  parseRestartBlocked,
+} from '../../../../cli/subcommands/install/health/limits.ts'
 import { monitorPrograms } from '../../../../cli/subcommands/install/updater/program-monitor.ts'
 import { createPi } from '../../../support/installed-programs.ts'
 import { NEEDS_PROC } from '../../../support/platform.ts'
@@ -73,4 +77,11 @@ t.test('the settings restart a program that is blocked or too large', NEEDS_PROC
     t.match(await after(5), RegExp(`program-restarted .*${flag}`))
     t.same(pi.commands, ['kill', 'restart'])
   }
+})
+
+t.test('a limit can be turned off, and is refused if no program could keep it', async (t) => {
+  t.same(['1m', 'off'].map(parseRestartBlocked), [60_000, 0])
+  t.same(['64M', 'off'].map(parseMemoryMax), [2 ** 26, 0])
+  t.throws(() => parseRestartBlocked('1s'), /at least 5s/)
+  for (const text of ['200', '1M', '50%']) t.throws(() => parseMemoryMax(text), /at least 16M/)
 })

@@ -32,3 +32,13 @@ t.test('a deploy names the updaters that would ignore a fact (facts.md 1.4)', as
   t.match(oldUpdaterWarnings(machines, { exclude: ['.env'] }), [/updater of old is too old/])
   t.same(oldUpdaterWarnings(machines, {}), [])
 })
+
+t.test('a trial knows of --back, also on a machine that never had that version', async (t) => {
+  const site = await createSite(['a'])
+  for (const text of ['one', 'two']) await site.deploy(text)
+  const trials = []
+  await site.on('b', { trial: ({ isBack = false }) => trials.push(`${site.read('b')} ${isBack}`) })
+  await site.simulation.run(30_000)
+  await site.deploy(undefined)
+  t.same(trials, ['two false', 'one true'])
+})
