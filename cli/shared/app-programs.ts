@@ -1,11 +1,10 @@
 // Finds the programs in the folder of an application, and those among them that other machines would not see, or that would run unencrypted.
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { join, relative, sep } from 'node:path'
+import { findPackageJson } from './package-json.ts'
 
-const MAIN_FILES = ['main', 'index'].flatMap((name) =>
-  ['mjs', 'js', 'cjs'].map((end) => `${name}.${end}`),
-)
+const ENDINGS = ['.mjs', '.js', '.cjs']
 const SCRIPT = /\.[cm]?js$/
 const CREATES_NODE = /\bcreateLyre\(/
 const STARTS_NODE = /\bstartLyre\(/
@@ -15,7 +14,20 @@ const LOOPBACK_OPTION = /\binterface: *['"]127\.0\.0\.1['"]/
 
 /** Finds the default main file. The result is empty if there is none. */
 export function findMain(folder: string): string[] {
-  return MAIN_FILES.filter((name) => existsSync(join(folder, name))).slice(0, 1)
+  const withEndings = (name: string): string[] => ENDINGS.map((ending) => name + ending)
+  return [...withEndings('main'), ...declaredMainsIn(folder), ...withEndings('index')]
+    .filter((name) => unlessUnreadable(() => statSync(join(folder, name)).isFile()))
+    .slice(0, 1)
+}
+
+/** The files in the folder that `main` of package.json can mean to Node.js. */
+function declaredMainsIn(folder: string): string[] {
+  const project = findPackageJson(folder)
+  if (project?.main === undefined) return []
+  return ['', '.js', '/index.js']
+    .map((ending) => relative(folder, join(project.folder, project.main + ending)))
+    .map((name) => name.replaceAll(sep, '/'))
+    .filter((name) => !name.startsWith('../'))
 }
 
 /** Guesses the files that the machines run: the main file, or else each script in the folder itself. */

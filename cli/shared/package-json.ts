@@ -1,0 +1,36 @@
+// Reads what the package.json of an application's project says about it.
+
+import { readFileSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+
+/** The fields of a package.json that the commands use. */
+export interface PackageJson {
+  readonly folder: string
+  readonly name: string | undefined
+  readonly main: string | undefined
+  readonly devDependencies: readonly string[]
+}
+
+/** @returns undefined if the file is absent or damaged. Sending the folder reports damage. */
+export function readPackageJson(folder: string): PackageJson | undefined {
+  try {
+    const text = readFileSync(join(folder, 'package.json'), 'utf8')
+    const { name, main, devDependencies } = JSON.parse(text.replace(/^\uFEFF/, ''))
+    return {
+      folder,
+      name: typeof name === 'string' ? name : undefined,
+      main: typeof main === 'string' ? main : undefined,
+      devDependencies: Object.keys(Object(devDependencies)),
+    }
+  } catch {
+    return undefined
+  }
+}
+
+/** The nearest package.json with one of these fields. A build often writes one with only "type". */
+export function findPackageJson(folder: string): PackageJson | undefined {
+  const path = resolve(folder)
+  const found = readPackageJson(path)
+  if (found?.name || found?.main || found?.devDependencies.length) return found
+  return dirname(path) === path ? undefined : findPackageJson(dirname(path))
+}
