@@ -39,6 +39,10 @@ export interface InstallFlags extends Omit<NodeSettings, 'group'>, DescriptionSe
   /** Bytes. */
   readonly memoryMax?: number
   readonly withoutNode?: true
+  readonly data?: readonly string[]
+  readonly settingsOnly?: true
+  /** Milliseconds. */
+  readonly probation?: number
   readonly group?: string
   readonly as?: string
   readonly replace?: true
@@ -57,7 +61,7 @@ export function withInstallFlags(subcommand: Subcommand): void {
     .option('--app <folder>', 'the folder of the application', parsePath)
     .option(
       '--main <command>',
-      'its file, with arguments (default main or index, with .mjs, .js or .cjs)',
+      'its file, with arguments (default main.js, main of package.json, or index.js)',
       parseCommand,
     )
     .option(
@@ -78,6 +82,7 @@ export function withInstallFlags(subcommand: Subcommand): void {
     )
     .option('--root', 'run the programs as root, as pigpio needs')
     .option('--without-root', 'run them as their own user again')
+    .option('--data <path>', 'a file or folder in it that all versions share', listed)
     .option('--group <group>', `the group for lyre deploy (default ${DEFAULT_GROUP})`, parseName)
     .option(
       '--as <name>',
@@ -86,7 +91,16 @@ export function withInstallFlags(subcommand: Subcommand): void {
     )
   withHealthFlags(subcommand)
   withDescription(subcommand)
-    .option('--replace', 'replace the key of another network, or the broken device with this name')
+    .option(
+      '--replace',
+      'replace the key of another network, the broken device with this name, or the application of another package',
+    )
+    .option('--settings-only', 'change the settings, and keep the code that the machine has')
+    .option(
+      '--probation <duration>',
+      'how long replaced programs have to run on the first machine (default 30s)',
+      parseTimeoutMs,
+    )
     .option('--dry-run', 'only show what would be done')
     .option('--remove', 'remove the services; the application, its data and the keys stay')
     .option('--local', 'install on this machine, or in the chroot of an image')

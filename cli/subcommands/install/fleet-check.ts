@@ -1,6 +1,6 @@
 // Keeps a machine from joining the fleet of another project. Only the name of the folder and the group tell two applications apart.
 
-import { findOffers } from '../../../src/libraries/files/index.ts'
+import { findOffers, type VersionMetadata } from '../../../src/libraries/files/index.ts'
 import { describeMissing } from '../../shared/incomplete-results.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { isNameless } from '../../shared/visitor-headers.ts'
@@ -18,7 +18,7 @@ export interface Newcomer {
 
 /**
  * Looks at the group that a machine is about to join.
- * @returns warnings. @throws Error if a deploy would replace the installed version, unless the user has named the group.
+ * @returns warnings. @throws Error if the group has a deploy, unless the user has named it.
  */
 export async function checkFleet(
   { lyre, signal }: Pick<Visit, 'lyre' | 'signal'>,
@@ -31,8 +31,9 @@ export async function checkFleet(
   const deployed = found.items.find((offer) => offer.group === group && offer.name === app)
   if (deployed !== undefined) {
     const holders = listOf(deployed.peers.map(({ name }) => name))
-    const fact = `the group ${group} has a deploy of ${app} (on ${holders}), which replaces this version`
-    if (isGroupNamed) return [`${fact}: run lyre deploy to give all machines this one`]
+    const fact = `the group ${group} has a deploy of ${app} (on ${holders})`
+    if (isGroupNamed)
+      return [`${fact}: if that is another version, run lyre deploy to give all machines this one`]
     const advice = [
       `If this is the same application, add --group ${group}.`,
       'If it is another one, give it a group of its own with --group NAME.',
@@ -50,4 +51,18 @@ export async function checkFleet(
     ...doubts,
     `it shares the group ${group} with ${listOf(others)}, and a deploy reaches all that have a folder ${app}: if they run another application, install this one again with --group NAME`,
   ]
+}
+
+/** The deploys that peers offer. They are older than an installation that happens now. */
+export async function findDeploys(
+  { lyre, signal }: Pick<Visit, 'lyre' | 'signal'>,
+  { app, group }: Pick<Newcomer, 'app' | 'group'>,
+  timeoutMs: number,
+): Promise<VersionMetadata[]> {
+  lyre.join(group)
+  await lyre.start({ signal })
+  const { items } = await findOffers(lyre, { signal, timeoutMs })
+  return items.flatMap((offer) =>
+    offer.group === group && offer.name === app ? offer.metadata : [],
+  )
 }

@@ -14,7 +14,14 @@ import { type InstallFlags, withInstallFlags } from './flags.ts'
 import { packageOf } from './lyre-package-files.ts'
 import { createInstaller } from './machine/installer.ts'
 import { shellWord } from './machine/systemd-units.ts'
-import { compare, install, type Result, remove } from './machine-setup.ts'
+import {
+  compare,
+  install,
+  ReinstallError,
+  type Result,
+  type Rollout,
+  remove,
+} from './machine-setup.ts'
 import { PLAIN_NAME, PLAIN_NAME_RULE } from './settings.ts'
 import { connect, type Target } from './ssh.ts'
 import { Passwords } from './sudo-passwords.ts'
@@ -34,6 +41,7 @@ Lyre, or to finish after a power cut.
 Examples:
   lyre install pi-1.local pi-2.local pi-3.local --app app
   lyre install pi-1.local --app app --program door,light --env MODE=night
+  lyre install pi-1.local --app app --settings-only --env TOKEN=new
   lyre install 10.0.0.7 --app app --as door --role door
   lyre install pi-1.local --app app --remove
 
@@ -50,6 +58,7 @@ async function run(flags: InstallFlags, io: ProcessIo, given: readonly string[])
   const passwords = new Passwords(io)
   return perform(flags, io, async ({ print, printJson, warn, printError, signal }) => {
     const names = new Set<string>()
+    const rollout: Rollout = { deploys: new Map(), hasPassedProbation: false }
     const setUp = async (host: string): Promise<Result> => {
       if (pack) print(sanitize(`${host}: connecting`))
       const askPassword = (attempt: number) => passwords.ask(host, attempt)
@@ -62,6 +71,7 @@ async function run(flags: InstallFlags, io: ProcessIo, given: readonly string[])
         folder,
         flags,
         names,
+        rollout,
         io: { ...io, signal },
         print: (line: string) => print(sanitize(`${host}: ${line}`)),
         warn: (line: string) => warn(sanitize(`${host}: ${line}`)),
@@ -69,6 +79,7 @@ async function run(flags: InstallFlags, io: ProcessIo, given: readonly string[])
       return (membership ? install(setup, membership) : remove(setup)).finally(() => target.close())
     }
     const results = new Map<string, Result>()
+    let untouched: string[] = []
     try {
       // Install the hosts sequentially, because ssh and sudo may prompt, and a fleet should not restart all at once.
       for (const host of flags.local ? [HERE] : hosts) {
@@ -82,12 +93,23 @@ async function run(flags: InstallFlags, io: ProcessIo, given: readonly string[])
             .split('\n')
             .map((line) => sanitize(line))
           printError(`${host}: ${why}`, details, { host, details })
+          if (!(error instanceof ReinstallError)) continue
+          untouched = hosts.slice(hosts.indexOf(host) + 1)
+          break
         }
       }
     } finally {
       passwords.close()
     }
-    const failed = flags.local ? [] : hosts.filter((host) => !results.has(host))
+    for (const host of untouched) {
+      printError(sanitize(`${host}: left as it was, because an earlier machine has failed`), [], {
+        host,
+        details: [],
+      })
+    }
+    const failed = flags.local
+      ? []
+      : hosts.filter((host) => !results.has(host) && !untouched.includes(host))
     if (hosts.length > 1 && failed.length > 0) {
       warn(
         `${failed.length} of ${hosts.length} machines have failed: ${sanitize(failed.join(' '))}`,
@@ -102,6 +124,7 @@ async function run(flags: InstallFlags, io: ProcessIo, given: readonly string[])
         folder,
         '--group',
         group,
+        ...(flags.data ?? []).flatMap((path) => ['--data', path]),
         ...(flags.exclude ?? []).flatMap((one) => ['--exclude', one]),
       ].map((word) => (/^[\w./-]+$/.test(word) ? word : shellWord(word)))
       print(`Send the next version with: ${ownCommand()} deploy ${sanitize(words.join(' '))}`)
@@ -130,6 +153,13 @@ function checkUsage(
     throw new UsageError('--as names one machine: install one at a time')
   if (flags.invitation !== undefined && !local)
     throw new UsageError('--invitation goes with --local')
+  if (flags.root && flags.withoutRoot) throw new UsageError('choose --root or --without-root')
+  if (flags.settingsOnly && flags.remove) throw new UsageError('choose --settings-only or --remove')
+  if (flags.settingsOnly && flags.data) {
+    throw new UsageError(
+      '--data goes with the code: leave out --settings-only, or use lyre deploy --data',
+    )
+  }
   if (flags.open) throw new UsageError('updates need a sealed network: leave out --open')
   const app = basename(resolve(folder))
   if (!PLAIN_NAME.test(app)) {
@@ -137,7 +167,11 @@ function checkUsage(
       `the folder of --app gives the services their name, so that has ${PLAIN_NAME_RULE}: rename '${sanitize(app)}'`,
     )
   }
-  if (!flags.remove && !statSync(folder, { throwIfNoEntry: false })?.isDirectory()) {
+  if (
+    !flags.remove &&
+    !flags.settingsOnly &&
+    !statSync(folder, { throwIfNoEntry: false })?.isDirectory()
+  ) {
     throw new UsageError(`${folder} is no folder: --app names the folder of the application`)
   }
   return { app, folder }

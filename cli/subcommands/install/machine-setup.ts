@@ -6,6 +6,7 @@ import {
   planNativePackages,
   signVersion,
   type VersionFacts,
+  type VersionMetadata,
 } from '../../../src/libraries/files/index.ts'
 import { readSwitch, TEXT_OPTIONS } from '../../../src/node/flag-options.ts'
 import {
@@ -22,13 +23,14 @@ import { finishReplacement } from '../devices/replacement.ts'
 import { type Membership, networkFlags, planAdmission } from './admission.ts'
 import { checkPrograms, send } from './app-upload.ts'
 import type { InstallFlags } from './flags.ts'
-import { checkFleet } from './fleet-check.ts'
+import { checkFleet, findDeploys } from './fleet-check.ts'
 import { describeLimits } from './health/limits.ts'
 import { awaitHealth, describeSplit } from './health-check.ts'
 import type { Findings } from './machine/installer.ts'
 import { APPS, INSTALLATIONS, KEYS, NETWORK_KEY } from './machine/machine.ts'
 import { stateOf, unitOf, updatesUnitOf } from './machine/systemd-units.ts'
 import { buildOn, describeBuilds } from './native-step.ts'
+import { checkLyreTravels, inheritSettings } from './project-check.ts'
 import {
   type Changes,
   commandOf,
@@ -48,9 +50,20 @@ export interface Setup {
   readonly io: ProcessIo
   /** The names already taken by earlier machines of this run. */
   readonly names: Set<string>
+  readonly rollout: Rollout
   print(line: string): void
   warn(line: string): void
 }
+
+/** What the earlier machines of this run have shown. */
+export interface Rollout {
+  /** By group, the deploys that were offered before the first machine stopped offering its own. */
+  readonly deploys: Map<string, readonly VersionMetadata[]>
+  hasPassedProbation: boolean
+}
+
+/** An installation has failed on a machine whose programs ran, so no further machine gets it. */
+export class ReinstallError extends Error {}
 
 /** The outcome for one machine. */
 export interface Result {
@@ -60,6 +73,7 @@ export interface Result {
 }
 
 const WAIT_MS = 60_000
+const PROBATION_MS = 30_000
 const REPLACEMENT_MS = 5_000
 const ALLOW_VOLATILE = TEXT_OPTIONS.allowVolatile.variable
 /** The flags that the services get too. Nodes find each other only if they use the same port and ways of discovery. */
@@ -70,60 +84,52 @@ const ADDRESSES = ['mailboxPort', 'connect', 'gossipConnect'] as const
 /** Installs one machine. @throws Error whose first line is the cause, followed by details. */
 export async function install(setup: Setup, membership: Membership): Promise<Result> {
   const { target, app, folder, flags, io, names, print, warn } = setup
-  const { signal } = io
   const findings = await inspect(setup)
-  const wanted = merge({ main: findMain(folder) }, findings.settings, changesOf(flags))
+  const saved = inheritSettings(setup, findings)
+  const wanted = merge({ main: findMain(folder) }, saved, changesOf(flags))
   const admission = planAdmission(flags, membership, findings, wanted.name ?? findings.hostName)
   const settings = { ...wanted, name: admission.name ?? wanted.name }
-  const { name = findings.hostName, group, exclude } = settings
+  const { name = findings.hostName, group } = settings
   if (names.has(name)) {
     throw new Error(
       `another machine is also called ${name}: change its host name, or install it alone with --as`,
     )
   }
   names.add(name)
-  const native = await planNativePackages(folder, { machines: [findings.native], exclude, signal })
-  const { facts } = native
-  const entries = await listVersion(folder, { exclude, facts, signal })
-  checkPrograms(folder, entries, settings)
+
+  if (flags.settingsOnly) await checkActiveVersion(setup, findings, settings)
+  const code = flags.settingsOnly ? undefined : await planCode(setup, findings, settings)
   for (const warning of networkWarnings(setup, settings)) warn(warning)
   for (const warning of stateWarnings(app, findings.settings, settings)) warn(warning)
+  if (admission.isReplacement && findings.units.length === 0) {
+    warn(
+      `the settings of the former ${name} were only on its SD card: give --program, --env, --exclude and its other flags again, unless this command has them all`,
+    )
+  }
   const canLook = findings.isBooted && membership.key !== undefined && !flags.dryRun
   const { group: former } = findings.settings
-  if (canLook && group !== former) await lookAtFleet(setup, group)
+  if (canLook && code) await lookAtFleet(setup, group, group !== former)
   if (former !== undefined && group !== former) {
     warn(
       `it leaves the group ${former}, and this replaces its ${app}: to run both, rename one folder and install each`,
     )
   }
-  const sizes = entries.flatMap((entry) => (entry.kind === 'file' ? entry.bytes : []))
-  const size = `${pluralize(sizes.length, 'file')}, ${formatSize(sizes.reduce((sum, bytes) => sum + bytes, 0))}`
-  const step = async (
-    lines: readonly string[],
-    act: () => Promise<unknown> | undefined,
-  ): Promise<void> => {
-    signal.throwIfAborted()
-    for (const line of lines) print(flags.dryRun ? `would ${line}` : line)
-    if (!flags.dryRun) await act()
-  }
-  await step(describeBuilds(native), async () => {
-    for (const warning of await buildOn(target, native)) warn(warning)
-  })
-  await step([`copy ${app} and its packages to ${APPS}/${app}: ${size}`], () =>
-    send(target, entries, signal),
-  )
-  await step([admission.what], () => admission.perform?.(target, settings, signal))
+
+  await code?.send()
+  await step(setup, [admission.what], () => admission.perform?.(target, settings, io.signal))
   if (admission.isReplacement && !flags.dryRun) {
     const visitor = { ...networkFlags(flags), wait: REPLACEMENT_MS }
-    const code = await finishReplacement(visitor, io, name)
-    if (code !== 0)
+    const exitCode = await finishReplacement(visitor, io, name)
+    if (exitCode !== 0)
       warn('not all devices have confirmed the replacement: run lyre map review later')
   }
-  await step(describe(app, settings, findings), async () => {
+
+  await step(setup, describe(app, settings, findings), async () => {
     const signature =
-      membership.devices && !flags.local ? await sign(setup, settings, facts) : undefined
-    for (const warning of await target.install(settings, signature, flags.withoutNode === true))
-      warn(warning)
+      code && membership.devices && !flags.local
+        ? await sign(setup, settings, code.facts)
+        : undefined
+    await switchOver(setup, findings, settings, signature)
   })
   if (flags.dryRun) return { state: 'planned', name, group }
   if (!findings.isBooted) {
@@ -132,10 +138,101 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
     print('done. systemd does not run here, so the services start at the next boot')
     return { state: 'written', group }
   }
-  print('installed; waiting until the services have started')
-  await verify(setup, name, settings)
   print(`ok, as ${name}`)
   return { state: 'ok', name, group }
+}
+
+/** Prints a step, and takes it unless this is a dry run. */
+async function step(
+  { flags, io, print }: Setup,
+  lines: readonly string[],
+  act: () => Promise<unknown> | undefined,
+): Promise<void> {
+  io.signal.throwIfAborted()
+  for (const line of lines) print(flags.dryRun ? `would ${line}` : line)
+  if (!flags.dryRun) await act()
+}
+
+/** Lists and checks the version for a machine. */
+async function planCode(
+  setup: Setup,
+  findings: Findings,
+  settings: Settings,
+): Promise<{ facts: VersionFacts; send(): Promise<void> }> {
+  const { target, app, folder, io, warn } = setup
+  const { signal } = io
+  const { exclude } = settings
+  const native = await planNativePackages(folder, { machines: [findings.native], exclude, signal })
+  const { facts } = native
+  const entries = await listVersion(folder, { exclude, facts, signal })
+  checkPrograms(folder, entries, settings)
+  // Node.js also finds a Lyre that the operator has installed above the application.
+  const needsLyre = (await target.missing([`${APPS}/node_modules/lyre`])).length > 0
+  if (needsLyre) checkLyreTravels(setup, entries, filesOf(settings))
+
+  const sizes = entries.flatMap((entry) => (entry.kind === 'file' ? entry.bytes : []))
+  const size = `${pluralize(sizes.length, 'file')}, ${formatSize(sizes.reduce((sum, bytes) => sum + bytes, 0))}`
+  return {
+    facts,
+    async send() {
+      await step(setup, describeBuilds(native), async () => {
+        for (const warning of await buildOn(target, native)) warn(warning)
+      })
+      await step(setup, [`copy ${app} and its packages to ${APPS}/${app}: ${size}`], () =>
+        send(target, entries, signal),
+      )
+    },
+  }
+}
+
+/** @throws Error if the settings do not fit the version that the machine has. */
+async function checkActiveVersion(
+  { target, app }: Setup,
+  findings: Findings,
+  settings: Settings,
+): Promise<void> {
+  const refuse = (why: string): never => {
+    throw new Error(`${why}: leave out --settings-only`)
+  }
+  if (!findings.units.some(({ author }) => author === 'install'))
+    refuse(`${app} is not installed there`)
+  if (settings.group !== findings.settings.group) refuse('a version belongs to its --group')
+
+  const files = settings.programs.map((one) => commandOf(one, settings)[0] ?? 'main.js')
+  const [missing] = await target.missing(files.map((file) => `${APPS}/${app}/${file}`))
+  if (missing !== undefined) refuse(`these settings need new code, because there is no ${missing}`)
+}
+
+/** Activates the installation, and waits until the machine is ok. */
+async function switchOver(
+  setup: Setup,
+  { isRunning, isBooted, hostName }: Findings,
+  settings: Settings,
+  signature: Proof | undefined,
+): Promise<void> {
+  const { target, flags, rollout, print, warn } = setup
+  const probationMs = rollout.hasPassedProbation ? 0 : (flags.probation ?? PROBATION_MS)
+  if (isRunning) {
+    const duration = probationMs > 0 ? ` for ${probationMs / 1_000} s` : ''
+    print(`trying the programs${duration}; if they fail, the previous installation returns`)
+  }
+
+  try {
+    const warnings = await target.install(settings, {
+      isSettingsOnly: flags.settingsOnly,
+      version: { signature, data: flags.data, replaces: rollout.deploys.get(settings.group) },
+      isWithoutNode: flags.withoutNode,
+      probationMs,
+    })
+    for (const warning of warnings) warn(warning)
+    if (!isBooted) return
+
+    print('installed; waiting until the services have started')
+    await verify(setup, settings.name ?? hostName, settings)
+    rollout.hasPassedProbation ||= isRunning
+  } catch (error) {
+    throw isRunning ? new ReinstallError((error as Error).message) : error
+  }
 }
 
 /** Removes the installation from one machine. @throws Error like install(). */
@@ -193,11 +290,16 @@ function filesOf(settings: Settings): string[] {
   return settings.programs.flatMap((one) => commandOf(one, settings).slice(0, 1))
 }
 
+/** The programs whose text on this computer is what the machine runs. */
+function sentFilesOf(flags: InstallFlags, settings: Settings): string[] {
+  return flags.settingsOnly ? [] : filesOf(settings)
+}
+
 /** Names the programs that seem to be hidden from all other machines. Their text cannot prove it. */
-function loopbackWarnings(folder: string, settings: Settings): string[] {
+function loopbackWarnings(folder: string, flags: InstallFlags, settings: Settings): string[] {
   // The variable replaces the option of a program.
   if (settings.variables.some(([name]) => name === 'LYRE_INTERFACE')) return []
-  return filesOnLoopback(folder, filesOf(settings)).map(
+  return filesOnLoopback(folder, sentFilesOf(flags, settings)).map(
     (file) =>
       `${file} has interface: '127.0.0.1', so no other machine will see it: remove that option, or add --env LYRE_INTERFACE=wlan0`,
   )
@@ -223,8 +325,8 @@ function networkWarnings({ folder, flags }: Setup, settings: Settings): string[]
     .map((key) => TEXT_OPTIONS[key])
     .filter(({ variable }) => !variables.has(variable))
   return [
-    ...loopbackWarnings(folder, settings),
-    ...keylessWarnings(folder, filesOf(settings)),
+    ...loopbackWarnings(folder, flags, settings),
+    ...keylessWarnings(folder, sentFilesOf(flags, settings)),
     ...withheld.map(
       ({ flag, variable }) =>
         `${flag.split(' ')[0]} applies only to this command: if the services need it too, add --env ${variable}=...`,
@@ -268,10 +370,18 @@ async function sign(
   return signature
 }
 
-async function lookAtFleet({ app, flags, io, names, warn }: Setup, group: string): Promise<void> {
+async function lookAtFleet(
+  { app, flags, io, names, rollout, warn }: Setup,
+  group: string,
+  isJoining: boolean,
+): Promise<void> {
+  const { deploys } = rollout
+  if (!isJoining && deploys.has(group)) return
+  const { wait = WAIT_MS } = flags
   const newcomer = { app, group, isGroupNamed: flags.group !== undefined, names }
   await visit({ ...networkFlags(flags), isObserver: true }, io, async (visitor) => {
-    for (const warning of await checkFleet(visitor, newcomer, flags.wait ?? WAIT_MS)) warn(warning)
+    if (isJoining) for (const warning of await checkFleet(visitor, newcomer, wait)) warn(warning)
+    if (!deploys.has(group)) deploys.set(group, await findDeploys(visitor, newcomer, wait))
     return 0
   })
   io.signal.throwIfAborted()
@@ -284,7 +394,7 @@ async function verify(
 ): Promise<void> {
   const addresses = await target.settle()
   const variables = new Map(settings.variables)
-  const programCount = filesWithNode(folder, filesOf(settings)).length
+  const programCount = filesWithNode(folder, sentFilesOf(flags, settings)).length
   // With --local, use the services' own key, port and interface, so that our node finds them.
   const own = flags.local && {
     key: NETWORK_KEY,
@@ -296,7 +406,7 @@ async function verify(
   await visit({ ...networkFlags(flags), ...own }, io, async (visitor) => {
     const { faults, warnings } = await awaitHealth(
       visitor,
-      { name, addresses, programCount, causes: loopbackWarnings(folder, settings) },
+      { name, addresses, programCount, causes: loopbackWarnings(folder, flags, settings) },
       flags.wait ?? WAIT_MS,
     )
     const journal = await target.check()

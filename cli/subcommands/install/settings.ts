@@ -15,6 +15,8 @@ export interface Settings {
   /** The name of the machine in the network. Default: its host name at each boot. */
   readonly name?: string | undefined
   readonly group: string
+  /** The name in the project's package.json, which tells two folders called `dist` apart. */
+  readonly packageName?: string | undefined
   /** The main file and its arguments. */
   readonly main: readonly string[]
   readonly programs: readonly Program[]
@@ -55,6 +57,7 @@ export function merge(...layers: readonly Changes[]): Settings {
     memoryBytesMax: last('memoryBytesMax'),
     isRoot: last('isRoot'),
     group: last('group') ?? DEFAULT_GROUP,
+    packageName: last('packageName'),
     main: last('main') ?? [],
     programs: [
       ...new Map(last('programs')?.map((one) => [one.name, one]) ?? [['', { name: '' }]]).values(),

@@ -82,6 +82,7 @@ export async function connect(host: string, options: SshOptions): Promise<Target
   return {
     look: remote('look'),
     build: remote('build'),
+    missing: remote('missing'),
     receive: remote('receive'),
     saveKey: remote('saveKey'),
     saveInvitation: remote('saveInvitation'),

@@ -111,7 +111,12 @@ export async function preserve(
   )
   if (!staying || lines.length === 0) return
   const head = '# The settings of the unit that lyre install has replaced.\n[Service]'
-  await machine.write(`${UNITS}/${name}.d/00-replaced.conf`, `${[head, ...lines].join('\n')}\n`)
+  await machine.write(preservedLinesOf(name), `${[head, ...lines].join('\n')}\n`)
+}
+
+/** The path of the drop-in that preserve() writes. */
+export function preservedLinesOf(unit: string): string {
+  return `${UNITS}/${unit}.d/00-replaced.conf`
 }
 
 /** The variables in /etc/default, which the units read. */

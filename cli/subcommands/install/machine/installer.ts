@@ -3,22 +3,24 @@
 
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { lstatSync } from 'node:fs'
+import { existsSync, lstatSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { disk } from '../../../../src/index.ts'
 import {
+  type InstallVersionOptions,
   installVersion,
   type MissingBuild,
   type NativeTarget,
-  type Proof,
   type PutAside,
 } from '../../../../src/libraries/files/index.ts'
+import { readPackageJson } from '../../../shared/package-json.ts'
 import type { ProcessIo } from '../../../shared/process-io.ts'
 import { saveKeptNodes } from '../health/kept-nodes.ts'
 import { packageOf } from '../lyre-package-files.ts'
 import type { Changes, Settings } from '../settings.ts'
-import { type FoundUnit, findUnits, preserve, refuseForeign, settingsOf } from './existing-units.ts'
+import { activate, findPrograms } from './activation.ts'
+import { type FoundUnit, findUnits, refuseForeign, settingsOf } from './existing-units.ts'
 import {
   join,
   type PairingCode,
@@ -31,7 +33,6 @@ import {
   APPS,
   COMMAND,
   currentOf,
-  ENABLED,
   INSTALLATIONS,
   INVITATION,
   KEYS,
@@ -40,12 +41,12 @@ import {
   UNITS,
 } from './machine.ts'
 import { buildPackages, nativeTargetOf } from './package-builds.ts'
-import { hasPrivateState, movePrivateState } from './private-state.ts'
 import { addUser } from './program-user.ts'
 import { clearDates, type Piece, writePieces } from './received-files.ts'
 import { needsCopyOfNode, readSettings, variablesOf, writeGeneration } from './runtime-folder.ts'
-import { Services } from './service-monitor.ts'
-import { unitsOf, updatesUnitOf } from './systemd-units.ts'
+import type { Services } from './service-monitor.ts'
+import { unitsOf } from './systemd-units.ts'
+import { removeUnits, type UnitSite } from './unit-switch.ts'
 
 /** What the installer finds before it changes anything. */
 export interface Findings {
@@ -60,6 +61,19 @@ export interface Findings {
   /** The settings that the application has now. */
   readonly settings: Changes
   readonly units: readonly Omit<FoundUnit, 'text'>[]
+  /** Whether one of its programs runs. */
+  readonly isRunning: boolean
+  /** The name of its package in the active version and at the last installation, if known. */
+  readonly packageNames: readonly string[]
+}
+
+/** What applies to one run only, unlike the settings. */
+export interface RunOptions {
+  /** Keeps the active version in place of received files. */
+  readonly isSettingsOnly?: boolean | undefined
+  readonly version?: Pick<InstallVersionOptions, 'signature' | 'data' | 'replaces'>
+  readonly isWithoutNode?: boolean | undefined
+  readonly probationMs?: number
 }
 
 /** A marker file in the folder of received files. If it is missing, a later run of the installer has deleted those files. */
@@ -86,7 +100,7 @@ export class Installer {
   readonly #installFolder: string
   readonly #id = randomBytes(6).toString('hex')
   #prepared: Promise<void> | undefined
-  #services: Services | undefined
+  #services: readonly Services[] = []
 
   constructor(machine: Machine, app: string) {
     this.#machine = machine
@@ -100,16 +114,26 @@ export class Installer {
     const found = findUnits(machine, app)
     refuseForeign(machine, app, found)
     const reasons = await Promise.all(PLACES.map((place) => disk.whyVolatile?.(machine.at(place))))
+    const site = await this.#site()
+    const settings: Changes = readSettings(machine, app) ?? settingsOf(app, found)
+    const active = readPackageJson(machine.at(`${APPS}/${app}`))
     return {
       hostName: machine.options.hostName,
       node: { path: machine.options.node, needsCopy: needsCopyOfNode(machine) },
-      isBooted: await this.#isBooted(),
+      isBooted: site.isBooted,
       whyVolatile: reasons.find((reason) => reason !== undefined),
       native: nativeTargetOf(machine, app),
       keys: publicKeysOf(machine),
-      settings: readSettings(machine, app) ?? settingsOf(app, found),
+      settings,
       units: found.map(({ name, author }) => ({ name, author })),
+      isRunning: (await findPrograms(site)).running.length > 0,
+      packageNames: [active?.name, settings.packageName].filter((name) => name !== undefined),
     }
+  }
+
+  /** Those of the paths that do not exist. */
+  async missing(paths: readonly string[]): Promise<string[]> {
+    return paths.filter((path) => !existsSync(this.#machine.at(path)))
   }
 
   /** Has npm install native packages, as buildPackages() describes. @returns warnings. */
@@ -139,14 +163,17 @@ export class Installer {
     return join(this.#machine, code, variablesOf(this.#machine, this.#app, settings))
   }
 
-  /** Switches to the files that have arrived, and starts the services. @returns warnings. */
-  install(settings: Settings, signature?: Proof | null, isWithoutNode = false): Promise<string[]> {
+  /**
+   * Switches to the settings and the files that have arrived, and starts the services.
+   * @returns warnings. @throws as activate()
+   */
+  install(settings: Settings, options: RunOptions = {}): Promise<string[]> {
+    const { isSettingsOnly, isWithoutNode = false, probationMs = 0 } = options
     const [machine, app] = [this.#machine, this.#app]
     return this.#locked(async () => {
-      if (machine.read(`${this.#incoming}/${BEGUN}`) === undefined) {
+      if (!isSettingsOnly && machine.read(`${this.#incoming}/${BEGUN}`) === undefined) {
         throw new Error(`another lyre install of ${app} has begun there meanwhile`)
       }
-      const isBooted = await this.#isBooted()
       await shareKeys(machine)
       await addUser(machine, app)
       await machine.run('sync', '--file-system', machine.at(KEYS))
@@ -154,34 +181,30 @@ export class Installer {
       const installation = { app, settings, isInvited, groups: [...machine.groups().keys()] }
       const units = unitsOf(installation)
       await writeGeneration(machine, `${this.#installFolder}/${this.#id}`, installation)
-      if (isBooted) await machine.attempt('systemctl', 'stop', updatesUnitOf(app))
+
       const warnings: string[] = []
-      try {
-        const options = {
-          to: machine.at(APPS),
-          group: settings.group,
-          signature: signature ?? undefined,
-        }
+      const switchCode = async (trial?: () => Promise<void>): Promise<void> => {
+        if (isSettingsOnly) return await trial?.()
         const folder = machine.at(`${this.#incoming}/${app}`)
         clearDates(folder)
-        const version = await installVersion(folder, options)
-        warnings.push(...version.warnings, ...describePutAside(version.putAside))
-        await this.#switchTo(units, isBooted)
-      } catch (error) {
-        if (isBooted) await machine.attempt('systemctl', 'start', updatesUnitOf(app))
-        throw error
-      }
-      warnings.push(...(await this.#linkCommand(app)))
-      if (isBooted) {
-        await machine.run('systemctl', 'daemon-reload')
-        this.#services = new Services(machine, {
-          app,
-          units: [...units.keys()],
-          settings,
-          isExempt: isWithoutNode,
+        const version = await installVersion(folder, {
+          ...options.version,
+          to: machine.at(APPS),
+          group: settings.group,
+          trial,
         })
-        await this.#services.restart()
+        warnings.push(...version.warnings, ...describePutAside(version.putAside))
       }
+      this.#services = await activate(await this.#site(), {
+        generation: this.#id,
+        units,
+        settings,
+        isWithoutNode,
+        probationMs,
+        switchCode,
+      })
+
+      warnings.push(...(await this.#linkCommand(app)))
       // Skip the cleanup if this process runs from the former generation (with --local), because it may still load files from there.
       if (!machine.options.lyre.startsWith(this.#installFolder)) await this.#tidy()
 
@@ -191,7 +214,7 @@ export class Installer {
 
   /** Waits until the services have started. @returns the machine's IP addresses. @throws Error if a service exits. */
   async settle(): Promise<string[]> {
-    await this.#services?.settle()
+    await Promise.all(this.#services.map((services) => services.settle()))
     return Object.values(networkInterfaces()).flatMap((all = []) =>
       all.map(({ address }) => address),
     )
@@ -199,19 +222,18 @@ export class Installer {
 
   /** @returns the end of the journal. @throws Error if a service has ended. */
   async check(): Promise<string> {
-    await this.#services?.check()
-    return (await this.#services?.journal()) ?? ''
+    for (const services of this.#services) await services.check()
+    const units = this.#machine.list(`${currentOf(this.#app)}/units`)
+    return (await this.#services[0]?.journal(units)) ?? ''
   }
 
   /** Removes the services and Lyre. The application, its data and the keys stay. */
   remove(): Promise<void> {
     const [machine, app] = [this.#machine, this.#app]
     return this.#locked(async () => {
-      const isBooted = await this.#isBooted()
       await machine.remove(currentOf(app))
       await saveKeptNodes(machine, app, new Map())
-      await this.#removeUnits(findUnits(machine, app), isBooted)
-      if (isBooted) await machine.run('systemctl', 'daemon-reload')
+      await removeUnits(await this.#site(), findUnits(machine, app))
       const apps = machine.list(INSTALLATIONS)
       await this.#linkCommand(apps.find((other) => machine.list(currentOf(other)).length > 0))
       await this.#tidy()
@@ -227,42 +249,6 @@ export class Installer {
 
   get #incoming(): string {
     return `${this.#installFolder}/${this.#id}.incoming`
-  }
-
-  async #switchTo(units: ReadonlyMap<string, string>, isBooted: boolean): Promise<void> {
-    const [machine, app] = [this.#machine, this.#app]
-    const found = findUnits(machine, app)
-    const write = async ([name, text]: readonly [string, string]): Promise<void> => {
-      const former = found.find((unit) => unit.name === name)
-      if (former?.author === 'hand') await preserve(machine, app, former, true)
-      await machine.write(`${UNITS}/${name}`, text)
-      await machine.link(`${ENABLED}/${name}`, `${UNITS}/${name}`)
-    }
-    const running = machine.list(`${currentOf(app)}/units`)
-    const isInUse = ([name]: readonly [string, string]): boolean =>
-      running.includes(name) || found.some((unit) => unit.name === name && unit.author === 'hand')
-    for (const unit of units) if (!isInUse(unit)) await write(unit)
-    if (hasPrivateState(machine, app)) {
-      for (const { name } of isBooted ? found : []) await machine.attempt('systemctl', 'stop', name)
-      await movePrivateState(machine, app)
-    }
-    await machine.link(currentOf(app), this.#id)
-    for (const unit of units) if (isInUse(unit)) await write(unit)
-    await this.#removeUnits(
-      found.filter(({ name }) => !units.has(name)),
-      isBooted,
-    )
-  }
-
-  async #removeUnits(units: readonly FoundUnit[], isBooted: boolean): Promise<void> {
-    const machine = this.#machine
-    for (const unit of units) {
-      if (unit.author === 'hand') await preserve(machine, this.#app, unit, false)
-      await machine.remove(`${ENABLED}/${unit.name}`)
-      if (isBooted && !unit.name.endsWith('@.service'))
-        await machine.attempt('systemctl', 'stop', unit.name)
-      await machine.remove(`${UNITS}/${unit.name}`)
-    }
   }
 
   /** Points the command `lyre` to the copy of an application, or removes it. @returns warnings. */
@@ -288,9 +274,10 @@ export class Installer {
     }
   }
 
-  async #isBooted(): Promise<boolean> {
+  async #site(): Promise<UnitSite> {
     const { output } = await this.#machine.attempt('systemctl', 'is-system-running')
-    return !['', 'offline', 'unknown'].includes(output.trim())
+    const isBooted = !['', 'offline', 'unknown'].includes(output.trim())
+    return { machine: this.#machine, app: this.#app, isBooted }
   }
 
   /** Runs `act` under a lock. The lock is an abstract socket, which disappears with its process, so a power cut leaves no stale lock. */

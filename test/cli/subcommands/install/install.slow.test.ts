@@ -43,6 +43,7 @@ async function begin(t: Test) {
     NODE: process.execPath,
     LYRE_INTERFACE: '127.0.0.1',
     LYRE_PORT: String(await freePort()),
+    LYRE_INSTALL_PROBATION: '1s',
     LYRE_INSTALL_ENV: 'LYRE_INTERFACE=127.0.0.1',
   }
   const run = async (command: string, args: readonly string[], input = '') => {
@@ -129,9 +130,10 @@ t.test('two commands give sealed machines that take updates', NEEDS_MOUNTS, asyn
 
   write(`${project}/app/main.mjs`, 'throw new Error("no sensor")')
   t.match(await lyre('deploy app --group FLEET --probation 20s'), { code: 1 })
-  t.match(await lyre('install second --app app'), {
+  t.match(await lyre('install second pi-1.local --app app'), {
     code: 1,
-    errors: /app.service does not keep running.*Error: no sensor/s,
+    errors:
+      /app.service does not keep running.*Error: no sensor.*run again.*pi-1.local: left as it was/s,
   })
 
   t.match(await lyre('install second --app app --group SHOP --dry-run'), {

@@ -5,6 +5,12 @@ import { basename, dirname } from 'node:path'
 import t, { type Test } from 'tap'
 import { Installer } from '../../../../cli/subcommands/install/machine/installer.ts'
 import { ENABLED, Machine, UNITS } from '../../../../cli/subcommands/install/machine/machine.ts'
+import { unitsOf } from '../../../../cli/subcommands/install/machine/systemd-units.ts'
+import {
+  backUpUnits,
+  restoreUnits,
+  switchUnits,
+} from '../../../../cli/subcommands/install/machine/unit-switch.ts'
 import { type Changes, merge } from '../../../../cli/subcommands/install/settings.ts'
 import { createNetworkKey } from '../../../../src/index.ts'
 import { newFolder } from '../../../support/folders.ts'
@@ -284,4 +290,45 @@ t.test('the units of 54404f15 stay until their state has moved', NEEDS_PROC, asy
       [[], 'one\ntwo\n'],
     )
   }
+})
+
+t.test('a cut during an undo leaves the old services or the new ones', NEEDS_PROC, async (t) => {
+  const { root, machine, put, starting } = begin(t, 'shop')
+  unpackSample('installed-machine.ndjson', root)
+  const site = { machine, app: 'shop', isBooted: true }
+  const settings = merge({ main: ['main.js'] }, named('bell', 'door'))
+  const units = unitsOf({ app: 'shop', settings, groups: [], isInvited: false })
+  for (const unit of units.keys()) put(`/opt/lyre/.install/shop/new/units/${unit}`, '')
+  const backup = await backUpUnits(site)
+  const allowed = [starting().join(), [...units.keys()].sort().join()]
+
+  for (let count = 0, isDone = false; !isDone; count++) {
+    await switchUnits(site, 'new', units)
+    machine.leftCount = count
+    await restoreUnits(site, backup).catch((error) => t.match(error.message, 'power'))
+    isDone = machine.leftCount >= 0
+    machine.leftCount = Number.POSITIVE_INFINITY
+    t.ok(allowed.includes(starting().join()), `after ${count} changes`)
+  }
+  t.same(await backUpUnits(site), backup)
+})
+
+t.test('an undone takeover brings back the hand-written units', NEEDS_PROC, async (t) => {
+  const { machine, install } = begin(t, 'greenhouse', GREENHOUSE)
+  const site = { machine, app: 'greenhouse', isBooted: true }
+  const backup = await backUpUnits(site)
+  await install()
+  await restoreUnits(site, backup)
+  t.same(await backUpUnits(site), backup)
+})
+
+t.test('the settings can change without the code', NEEDS_PROC, async (t) => {
+  const { root, machine } = begin(t, 'shop')
+  unpackSample('installed-machine.ndjson', root)
+  const version = fs.realpathSync(`${root}/opt/lyre/shop`)
+  const installer = new Installer(machine, 'shop')
+  const settings = merge((await installer.look()).settings, { variables: [['TOKEN', 'new']] })
+  await installer.install(settings, { isSettingsOnly: true })
+  t.match(machine.read('/opt/lyre/.install/shop/current/variables'), 'TOKEN="new"')
+  t.equal(fs.realpathSync(`${root}/opt/lyre/shop`), version)
 })

@@ -1,0 +1,72 @@
+// Compares the project on this computer with what a machine has, before anything changes there.
+
+import { readFileSync } from 'node:fs'
+import type { VersionEntry } from '../../../src/libraries/files/index.ts'
+import { findPackageJson } from '../../shared/package-json.ts'
+import type { Findings } from './machine/installer.ts'
+import type { Changes } from './settings.ts'
+
+const OWN_SCRIPT = /^(?!node_modules\/).*\.[cm]?[jt]s$(?<!\.d\.[cm]?ts)/
+const IMPORTS_LYRE = /\b(?:from|import|require)\s*\(?\s*['"]lyre(?:\/[\w-]+)?['"]/
+
+/** The project that is being installed. */
+interface Project {
+  readonly app: string
+  readonly folder: string
+  readonly flags: { readonly replace?: true; readonly settingsOnly?: true }
+  warn(line: string): void
+}
+
+/**
+ * The saved settings on which this project builds, with its package name.
+ * @throws Error if they belong to another package, unless the user wants to replace that.
+ */
+export function inheritSettings(
+  { app, folder, flags, warn }: Project,
+  { settings, packageNames }: Pick<Findings, 'settings' | 'packageNames'>,
+): Changes {
+  const packageName = findPackageJson(folder)?.name
+  const [other] = packageNames
+  if (packageName === undefined) return settings
+  if (other === undefined || packageNames.includes(packageName)) return { ...settings, packageName }
+
+  if (!flags.replace || flags.settingsOnly) {
+    const lines = [
+      `nothing is installed, because its ${app} is the package ${other}, and this one is ${packageName}`,
+      'To run both, give the folder of --app another name.',
+      `To replace the code and the settings of ${other}, add --replace.`,
+    ]
+    throw new Error(lines.join('\n'))
+  }
+
+  warn(
+    `${packageName} replaces ${other}, without its programs, variables and privileges. The state, the data and the machine's own files stay`,
+  )
+  // Lyre's own variables stay, because they say how the machine reaches its network.
+  const variables = settings.variables?.filter(([name]) => name.startsWith('LYRE_'))
+  const { name, group, exclude } = settings
+  return { name, group, exclude, variables, packageName }
+}
+
+/**
+ * Notices that Lyre stays behind as a development dependency. A bundle needs no Lyre.
+ * @param programs the files that the machine runs.
+ * @throws Error if one of them imports Lyre. Another file only warns, because it may be a test.
+ */
+export function checkLyreTravels(
+  { folder, warn }: Pick<Project, 'folder' | 'warn'>,
+  entries: readonly VersionEntry[],
+  programs: readonly string[],
+): void {
+  if (!findPackageJson(folder)?.devDependencies.includes('lyre')) return
+  if (entries.some(({ name }) => name === 'node_modules/lyre')) return
+
+  const importers = entries
+    .filter(({ name }) => OWN_SCRIPT.test(name))
+    .filter((entry) => entry.kind === 'file' && IMPORTS_LYRE.test(readFileSync(entry.path, 'utf8')))
+    .map(({ name }) => name)
+  const program = importers.find((name) => programs.includes(name))
+  const text = `${program ?? importers[0]} imports lyre, which stays behind because package.json has it only in devDependencies: move it to dependencies`
+  if (program !== undefined) throw new Error(text)
+  if (importers.length > 0) warn(text)
+}

@@ -1,0 +1,54 @@
+import t from 'tap'
+import { findMain } from '../../../../cli/shared/app-programs.ts'
+import {
+  checkLyreTravels,
+  inheritSettings,
+} from '../../../../cli/subcommands/install/project-check.ts'
+import { listVersion } from '../../../../src/libraries/files/index.ts'
+
+for (const main of ['dist/server/index.js', './dist/server/index', 'dist/server']) {
+  t.test(`the main file is the one that package.json calls ${main}`, async (t) => {
+    const root = t.testdir({
+      'package.json': JSON.stringify({ main }),
+      dist: { 'package.json': '{ "type": "module" }', 'index.js': '', server: { 'index.js': '' } },
+      other: { 'index.js': '' },
+    })
+    t.same(findMain(root), ['dist/server/index.js'])
+    t.same(findMain(`${root}/dist`), ['server/index.js'])
+    t.same(findMain(`${root}/other`), ['index.js'], 'unless that is outside the folder')
+  })
+}
+
+t.test('another package is replaced only on request, and hands over no secret', async (t) => {
+  const root = t.testdir({ 'package.json': '{ "name": "bell" }', dist: {} })
+  const settings = {
+    isRoot: true,
+    variables: [
+      ['TOKEN', 'x'],
+      ['LYRE_PORT', '1'],
+    ],
+  } as const
+  const inherit = (packageNames: string[], flags = {}) =>
+    inheritSettings(
+      { app: 'dist', folder: `${root}/dist`, flags, warn() {} },
+      { settings, packageNames },
+    )
+  t.throws(() => inherit(['heating']), /is the package heating, and this one is bell.*--replace/s)
+  const { isRoot, variables } = inherit(['heating'], { replace: true })
+  t.same([isRoot, variables], [undefined, [['LYRE_PORT', '1']]])
+  t.has(inherit(['bell', 'heating']), settings, 'a deploy may have renamed the package')
+  t.has(inherit([]), { ...settings, packageName: 'bell' })
+})
+
+t.test('Lyre as a development dependency stops only a program that imports it', async (t) => {
+  const root = t.testdir({
+    'package.json': '{ "devDependencies": { "lyre": "*" } }',
+    dist: { 'door.js': 'require("lyre/maps")', 'bundle.js': '' },
+  })
+  const warnings: string[] = []
+  const project = { folder: `${root}/dist`, warn: (line: string) => void warnings.push(line) }
+  const entries = await listVersion(project.folder)
+  t.throws(() => checkLyreTravels(project, entries, ['door.js']), /only in devDependencies/)
+  checkLyreTravels(project, entries, ['bundle.js'])
+  t.match(warnings, [/^door.js imports lyre/])
+})
