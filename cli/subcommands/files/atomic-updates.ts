@@ -12,6 +12,7 @@ import { childVariablesOf } from '../../shared/child-environment.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
+import { programGidOf } from '../install/machine/program-user.ts'
 import type { DeployTrials } from '../install/updater/deploy-trials.ts'
 import { type InstalledApp, installationFactsOf } from '../install/updater/installed-app.ts'
 import type { Fetches, FetchSettings } from './fetch-progress.ts'
@@ -68,6 +69,8 @@ export class AtomicUpdates {
       check: trials?.check.bind(trials) ?? running('--check', check),
       probationMs: probation,
       packages: settings.packages && (names.length === 0 || names),
+      programGid:
+        options.installed && programGidOf(options.installed.machine, options.installed.app),
       installation: options.installed && installationFactsOf(options.installed),
       onUpdate: (update) => {
         if (update.state === 'trying' || update.state === 'returning') this.#onTrial.add(update.id)

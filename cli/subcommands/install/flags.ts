@@ -74,7 +74,11 @@ export function withInstallFlags(subcommand: Subcommand): void {
       'a variable for the programs and updates; NAME= removes it',
       repeated(parseVariable),
     )
-    .option('--exclude <pattern>', 'leave out what matches, as in .gitignore', listed)
+    .option(
+      '--exclude <pattern>',
+      'leave what matches to the machine, also in deploys; as in .gitignore, or --exclude= for none',
+      listed,
+    )
     .option(
       '--capability <names>',
       'capabilities of Linux for the programs, such as CAP_NET_RAW; none removes them',

@@ -30,6 +30,7 @@ import type { Findings } from './machine/installer.ts'
 import { APPS, INSTALLATIONS, KEYS, NETWORK_KEY } from './machine/machine.ts'
 import { stateOf, unitOf, updatesUnitOf } from './machine/systemd-units.ts'
 import { buildOn, describeBuilds } from './native-step.ts'
+import { reviewPaths } from './path-review.ts'
 import { checkLyreTravels, inheritSettings } from './project-check.ts'
 import {
   type Changes,
@@ -88,7 +89,8 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   const saved = inheritSettings(setup, findings)
   const wanted = merge({ main: findMain(folder) }, saved, changesOf(flags))
   const admission = planAdmission(flags, membership, findings, wanted.name ?? findings.hostName)
-  const settings = { ...wanted, name: admission.name ?? wanted.name }
+  const exclude = await reviewPaths(setup, findings)
+  const settings = { ...wanted, exclude, name: admission.name ?? wanted.name }
   const { name = findings.hostName, group } = settings
   if (names.has(name)) {
     throw new Error(
@@ -163,7 +165,7 @@ async function planCode(
   const { signal } = io
   const { exclude } = settings
   const native = await planNativePackages(folder, { machines: [findings.native], exclude, signal })
-  const { facts } = native
+  const facts = { ...native.facts, exclude }
   const entries = await listVersion(folder, { exclude, facts, signal })
   checkPrograms(folder, entries, settings)
   // Node.js also finds a Lyre that the operator has installed above the application.

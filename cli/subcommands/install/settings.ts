@@ -1,5 +1,6 @@
 // The saved settings of an installation, and how the flags of a later run are merged into them.
 
+import { sep } from 'node:path'
 import { UsageError } from '../../../src/index.ts'
 
 /** One service of an application. */
@@ -21,7 +22,7 @@ export interface Settings {
   readonly main: readonly string[]
   readonly programs: readonly Program[]
   readonly variables: readonly Variable[]
-  /** Patterns as in .gitignore. */
+  /** The paths that belong to the machine, as in .gitignore. */
   readonly exclude: readonly string[]
   /** Further capabilities of Linux for the programs, such as `CAP_NET_RAW`. */
   readonly capabilities?: readonly string[] | undefined
@@ -86,7 +87,7 @@ export function parsePrograms(text: string): Program[] {
 /** Reads a file and its arguments. Quotes keep spaces in a word, and nothing else is special. @throws UsageError */
 export function parseCommand(text: string): string[] {
   const [file, ...args] = splitWords(parseLine(text))
-  if (file) return [file.replace(/^\.\//, ''), ...args]
+  if (file) return [file.replaceAll(sep, '/').replace(/^\.\//, ''), ...args]
   throw new UsageError('It has to be a file of the application, and may have arguments.')
 }
 

@@ -20,6 +20,7 @@ import { saveKeptNodes } from '../health/kept-nodes.ts'
 import { packageOf } from '../lyre-package-files.ts'
 import type { Changes, Settings } from '../settings.ts'
 import { activate, findPrograms } from './activation.ts'
+import { shippedEnvFiles } from './env-files.ts'
 import { type FoundUnit, findUnits, refuseForeign, settingsOf } from './existing-units.ts'
 import {
   join,
@@ -41,7 +42,7 @@ import {
   UNITS,
 } from './machine.ts'
 import { buildPackages, nativeTargetOf } from './package-builds.ts'
-import { addUser } from './program-user.ts'
+import { addUser, programGidOf } from './program-user.ts'
 import { clearDates, type Piece, writePieces } from './received-files.ts'
 import { needsCopyOfNode, readSettings, variablesOf, writeGeneration } from './runtime-folder.ts'
 import type { Services } from './service-monitor.ts'
@@ -58,6 +59,8 @@ export interface Findings {
   readonly whyVolatile: string | undefined
   readonly native: NativeTarget
   readonly keys: PublicKeys
+  /** The `.env` files that would go with the active version. */
+  readonly envFiles: readonly string[]
   /** The settings that the application has now. */
   readonly settings: Changes
   readonly units: readonly Omit<FoundUnit, 'text'>[]
@@ -124,6 +127,7 @@ export class Installer {
       whyVolatile: reasons.find((reason) => reason !== undefined),
       native: nativeTargetOf(machine, app),
       keys: publicKeysOf(machine),
+      envFiles: shippedEnvFiles(machine, app),
       settings,
       units: found.map(({ name, author }) => ({ name, author })),
       isRunning: (await findPrograms(site)).running.length > 0,
@@ -191,6 +195,7 @@ export class Installer {
           ...options.version,
           to: machine.at(APPS),
           group: settings.group,
+          programGid: programGidOf(machine, app),
           trial,
         })
         warnings.push(...version.warnings, ...describePutAside(version.putAside))

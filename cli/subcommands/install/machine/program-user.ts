@@ -24,6 +24,11 @@ export function userOf(app: string): string {
   return `lyre-${app.replaceAll('.', '_')}`.slice(0, USER_LENGTH_MAX)
 }
 
+/** The id of the programs' group, which may read the private files of the application. */
+export function programGidOf(machine: Machine, app: string): number | undefined {
+  return machine.groups().get(userOf(app))
+}
+
 export function hasUser(machine: Machine, app: string): boolean {
   return `\n${machine.read('/etc/passwd')}`.includes(`\n${userOf(app)}:`)
 }

@@ -2,13 +2,14 @@
 
 import {
   appendFileSync,
+  chmodSync,
   lutimesSync,
   mkdirSync,
   readdirSync,
   symlinkSync,
   utimesSync,
 } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { VersionEntry } from '../../../../src/libraries/files/index.ts'
 
 /** An entry of a version. A large file has several pieces. */
@@ -21,6 +22,8 @@ export interface Piece {
 /** Uses synchronous calls, because on one slow core the thread pool costs more than the calls themselves. */
 export function writePieces(folder: string, pieces: readonly Piece[]): void {
   mkdirSync(folder, { recursive: true })
+  // The files have the open modes of the version, also those that are private.
+  chmodSync(dirname(folder), 0o700)
   for (const { entry, content = '' } of pieces) {
     const path = join(folder, entry.name)
     if (entry.kind === 'folder') mkdirSync(path)

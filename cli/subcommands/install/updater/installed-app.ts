@@ -45,6 +45,6 @@ export function openInstalledApp(folder: string): InstalledApp {
 }
 
 /** What the updater tells each deploy. */
-export function installationFactsOf({ machine, app }: InstalledApp): InstallationFacts {
-  return { name: app, ...nativeTargetOf(machine, app) }
+export function installationFactsOf({ machine, app, settings }: InstalledApp): InstallationFacts {
+  return { name: app, exclude: settings.exclude, ...nativeTargetOf(machine, app) }
 }

@@ -1,4 +1,4 @@
-// Reads a folder as the machines of a group need it: with its packages, and without their own paths.
+// Reads a folder as the machines need it: with its packages, and without their own paths.
 // Spec: facts.md.
 
 import { asksForPackages } from '../../../../protocol/files/machine-status.ts'

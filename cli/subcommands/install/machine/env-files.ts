@@ -1,0 +1,32 @@
+// Finds the `.env` files that a machine would lose with its active version.
+
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { innerName, isEnvFile, isInPackages } from '../../../../protocol/updates/project-files.ts'
+import { APPS, type Machine } from './machine.ts'
+
+/**
+ * The `.env` files that are still as the active version has brought them, relative to the
+ * application's folder. An installation keeps all others.
+ */
+export function shippedEnvFiles(machine: Machine, app: string): string[] {
+  const link = machine.at(`${APPS}/${app}`)
+  if (!existsSync(link)) return []
+  const active = dirname(realpathSync(link))
+  const originals = `${active}.original`
+  if (!existsSync(join(originals, app))) return []
+
+  const find = (folder: string): string[] =>
+    readdirSync(join(originals, folder), { withFileTypes: true }).flatMap((entry) => {
+      const name = `${folder}/${entry.name}`
+      if (entry.isDirectory()) return isInPackages(name) ? [] : find(name)
+      return entry.isFile() && isEnvFile(name) ? name : []
+    })
+  const isUnchanged = (name: string): boolean => {
+    const path = join(active, name)
+    // A link on the way leads to data, which stays.
+    if (!existsSync(path) || realpathSync(path) !== path || !statSync(path).isFile()) return false
+    return readFileSync(path).equals(readFileSync(join(originals, name)))
+  }
+  return find(app).filter(isUnchanged).map(innerName)
+}

@@ -1,0 +1,39 @@
+// Settles which paths belong to a machine, and warns before an installation changes its secrets.
+
+import { existsSync } from 'node:fs'
+import { reviewVersion } from '../../../src/libraries/files/index.ts'
+import type { InstallFlags } from './flags.ts'
+import type { Findings } from './machine/installer.ts'
+
+interface Context {
+  readonly folder: string
+  readonly flags: InstallFlags
+  readonly io: { readonly signal: AbortSignal }
+  warn(line: string): void
+}
+
+/** @returns the patterns for the machine to remember, which also hold for other computers. */
+export async function reviewPaths(
+  { folder, flags, io: { signal }, warn }: Context,
+  { settings, envFiles }: Pick<Findings, 'settings' | 'envFiles'>,
+): Promise<readonly string[]> {
+  const saved = settings.exclude ?? []
+  const exclude = flags.exclude ?? saved
+  // With --settings-only, the folder may be missing.
+  if (!existsSync(folder)) {
+    if (flags.exclude === undefined) return saved
+    throw new Error(`--exclude needs the folder ${folder}: build it, or run this in the project`)
+  }
+  const review = await reviewVersion(folder, { exclude, envFiles, signal })
+
+  // A saved pattern may well match nothing, because a clone lacks the machine's own files.
+  if (flags.exclude !== undefined) for (const warning of review.patternWarnings) warn(warning)
+  const dropped = saved.filter((one) => !exclude.includes(one) && !review.exclude.includes(one))
+  if (dropped.length > 0) {
+    warn(
+      `it no longer excludes ${dropped.join(', ')}, because --exclude replaces all earlier patterns`,
+    )
+  }
+  if (!flags.settingsOnly) for (const warning of review.warnings) warn(warning)
+  return review.exclude
+}

@@ -1,0 +1,43 @@
+/** What lyre install remembers and says about the paths of a project. */
+
+import fs from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import { shippedEnvFiles } from '../../../../cli/subcommands/install/machine/env-files.ts'
+import { APPS, Machine } from '../../../../cli/subcommands/install/machine/machine.ts'
+import { writePieces } from '../../../../cli/subcommands/install/machine/received-files.ts'
+import { reviewPaths } from '../../../../cli/subcommands/install/path-review.ts'
+import { installVersion } from '../../../../src/libraries/files/index.ts'
+import { NEEDS_LINKS, NEEDS_MODES } from '../../../support/platform.ts'
+
+t.test('new patterns replace the saved ones, and only they have to match', async (t) => {
+  const folder = join(t.testdir({ app: { '.env': '' } }), 'app')
+  const review = async (saved: string[], exclude?: string[]) => {
+    const warnings: string[] = []
+    const warn = (text: string) => void warnings.push(text)
+    const context = { folder, flags: { exclude }, io: new AbortController(), warn }
+    const patterns = await reviewPaths(context, { settings: { exclude: saved }, envFiles: [] })
+    return { patterns, warnings }
+  }
+  t.same(await review(['app/.env', 'absent']), { patterns: ['/.env', 'absent'], warnings: [] })
+  t.match((await review([], ['.evn'])).warnings, [/".evn" matches nothing/, /ships app\/.env/])
+  const undone = await review(['.env'], [''])
+  t.same(undone.patterns, [])
+  t.match(undone.warnings, [/no longer excludes .env/, /ships app\/.env/])
+})
+
+t.test('a machine names each .env that is as its version brought it', NEEDS_LINKS, async (t) => {
+  const root = t.testdir({ app: { '.env': '', '.env.example': '', web: { '.env.local': '' } } })
+  const machine = new Machine({ root } as never)
+  t.same(shippedEnvFiles(machine, 'app'), [])
+  await installVersion(join(root, 'app'), { to: machine.at(APPS), group: 'G' })
+  for (const name of ['.env', '.env.own'])
+    fs.writeFileSync(machine.at(`${APPS}/app/${name}`), 'A=1')
+  t.same(shippedEnvFiles(machine, 'app'), ['web/.env.local'])
+})
+
+t.test('other users cannot enter the staging folder', NEEDS_MODES, async (t) => {
+  const staging = join(t.testdir(), 'incoming')
+  writePieces(join(staging, 'app'), [])
+  t.equal(fs.statSync(staging).mode & 0o777, 0o700)
+})
