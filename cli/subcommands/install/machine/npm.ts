@@ -1,6 +1,6 @@
 // Has the machine's npm install one package into a folder, and explains why that has failed.
 
-import { existsSync } from 'node:fs'
+import { existsSync, realpathSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { MissingBuild } from '../../../../src/libraries/files/index.ts'
 import type { Machine, Outcome } from './machine.ts'
@@ -43,11 +43,16 @@ export async function installWithNpm(
   }
   await machine.write(`${folder}/package.json`, JSON.stringify(project))
 
-  const install = (flag: string): Promise<Outcome> =>
-    runNpm(machine, 'install', '--prefix', machine.at(folder), ...FLAGS, flag)
+  const install = (...flags: readonly string[]): Promise<Outcome> =>
+    runNpm(machine, 'install', '--prefix', machine.at(folder), ...FLAGS, ...flags)
   let outcome = await install('--prefer-offline')
   // The list of versions in the cache may be older than this version.
   if (outcome.errors.includes('code ETARGET')) outcome = await install('--prefer-online')
+  // Newer npm caches the full metadata of packages, which Debian's asks for only with --before.
+  else if (NO_REGISTRY.test(outcome.errors)) {
+    const cached = await install('--offline', '--before=9999-01-01')
+    if (!NO_REGISTRY.test(cached.errors)) outcome = cached
+  }
   if (outcome.isOk) return
 
   const id = `${name}@${version}`
@@ -62,15 +67,28 @@ export async function installWithNpm(
 }
 
 function runNpm(machine: Machine, ...args: readonly string[]): Promise<Outcome> {
-  const bin = dirname(machine.options.node)
-  const prefix = dirname(bin)
+  const { node } = machine.options
+  const { PATH: inherited = '/usr/bin:/bin' } = process.env
   // sudo drops the PATH of nvm, and the addon has to be for the Node.js of the services.
-  const variables = [`PATH=${bin}:/usr/local/bin:/usr/bin:/bin`]
-  // node-gyp would download the headers. Debian's own knows where they are.
-  if (existsSync(`${prefix}/include/node/node.h`) && !existsSync(`${prefix}/share/nodejs/npm`)) {
+  const path =
+    which('node', inherited) === node
+      ? `${inherited}:${dirname(node)}`
+      : `${dirname(node)}:${inherited}`
+  const variables = [`PATH=${path}`]
+
+  // node-gyp would download the headers, except Debian's, which knows where they are.
+  const prefix = dirname(dirname(node))
+  const isOfDebian = which('npm', path)?.startsWith(`${prefix}/share/nodejs/`)
+  if (!isOfDebian && existsSync(`${prefix}/include/node/node.h`)) {
     variables.push(`npm_config_nodedir=${prefix}`)
   }
   return machine.attempt('env', ...variables, 'npm', ...args)
+}
+
+/** The real path of the command that a shell would run. */
+function which(command: string, path: string): string | undefined {
+  const folder = path.split(':').find((one) => existsSync(`${one}/${command}`))
+  return folder && realpathSync(`${folder}/${command}`)
 }
 
 function adviceFor(errors: string, id: string): string {

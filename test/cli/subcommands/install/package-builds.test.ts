@@ -92,6 +92,12 @@ t.test('npm asks the registry for a version that its cache lacks', NEEDS_PROC, a
   t.same(builds(), ['a@1.0.0'])
 })
 
+t.test('an older npm uses the cache of a newer one', NEEDS_PROC, async (t) => {
+  const { build, builds } = begin(t, (line) => !/--before/.test(line) && 'npm ERR! code EAI_AGAIN')
+  await build(['a'])
+  t.same(builds(), ['a@1.0.0'])
+})
+
 t.test('a build stays as long as a stored version needs it', NEEDS_PROC, async (t) => {
   const { root, machine, build, builds } = begin(t)
   for (const version of ['1.0.0', '2.0.0', '3.0.0']) {
