@@ -10,6 +10,7 @@ import { perform } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { readMembership } from './admission.ts'
 import { packLyre } from './bootstrap.ts'
+import { portableDataPath } from './data-paths.ts'
 import { type InstallFlags, withInstallFlags } from './flags.ts'
 import { packageOf } from './lyre-package-files.ts'
 import { createInstaller } from './machine/installer.ts'
@@ -53,6 +54,7 @@ Exit codes: 0: all machines are ok; 1: one is not; 2: wrong usage.`,
 async function run(flags: InstallFlags, io: ProcessIo, given: readonly string[]): Promise<number> {
   const hosts = [...new Set(given)]
   const { app, folder } = checkUsage(flags, hosts)
+  const data = flags.data?.map((path) => portableDataPath(folder, path))
   const membership = flags.remove ? undefined : await readMembership(flags, io)
   const pack = flags.local ? undefined : packLyre(packageOf(io.file))
   const passwords = new Passwords(io)
@@ -69,7 +71,7 @@ async function run(flags: InstallFlags, io: ProcessIo, given: readonly string[])
         target,
         app,
         folder,
-        flags,
+        flags: { ...flags, ...(data && { data }) },
         names,
         rollout,
         io: { ...io, signal },

@@ -103,9 +103,9 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   const code = flags.settingsOnly ? undefined : await planCode(setup, findings, settings)
   for (const warning of networkWarnings(setup, settings)) warn(warning)
   for (const warning of stateWarnings(app, findings.settings, settings)) warn(warning)
-  if (admission.isReplacement && findings.units.length === 0) {
+  if (flags.replace && findings.units.length === 0) {
     warn(
-      `the settings of the former ${name} were only on its SD card: give --program, --env, --exclude and its other flags again, unless this command has them all`,
+      `a new SD card has none of the settings of the former ${name}: if this command lacks its --program, --env, --exclude or --data, run it again with them`,
     )
   }
   const canLook = findings.isBooted && membership.key !== undefined && !flags.dryRun
