@@ -24,8 +24,13 @@ import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { defaultName } from '../../shared/user-identity.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { formatSize } from '../../terminal/transfer-progress.ts'
+import { undoInterruptedTrial } from '../install/machine/undo-record.ts'
 import { DeployTrials } from '../install/updater/deploy-trials.ts'
-import { installationIn, openInstalledApp } from '../install/updater/installed-app.ts'
+import {
+  type InstalledApp,
+  installationIn,
+  openInstalledApp,
+} from '../install/updater/installed-app.ts'
 import { localProgramsOf } from '../install/updater/local-programs.ts'
 import { monitorPrograms } from '../install/updater/program-monitor.ts'
 import { servePrograms } from '../install/updater/program-server.ts'
@@ -91,7 +96,7 @@ Examples:
   lyre fetch photos --group UPDATES --to inbox --watch
   lyre fetch app --group UPDATES --to /opt/shop --watch --then ./restart.sh`,
   )
-  subcommand.setAction(fetch)
+  subcommand.setAction(run)
 }
 
 function parseCommand(text: string): string {
@@ -123,13 +128,31 @@ function checkCommandFlags(settings: FetchSettings): void {
   }
 }
 
-function fetch(settings: FetchSettings, io: ProcessIo, names: readonly string[]): Promise<number> {
-  const { group: [group] = [], to, list, name = defaultName() } = settings
-  if (group === undefined) throw new UsageError('name the group that has the files: --group GROUP')
-  if (to === undefined && !list) throw new UsageError('name the folder for the files: --to FOLDER')
+async function run(
+  settings: FetchSettings,
+  io: ProcessIo,
+  names: readonly string[],
+): Promise<number> {
   checkCommandFlags(settings)
   const folder = settings.installation ?? installationIn(settings.then)
   const installed = folder === undefined ? undefined : openInstalledApp(folder)
+  if (installed !== undefined && (await undoInterruptedTrial(installed))) {
+    io.errors.write('lyre: an install was interrupted, so the previous settings are restored\n')
+    // systemd starts the updater of those settings.
+    return 1
+  }
+  return await fetch(settings, io, names, installed)
+}
+
+function fetch(
+  settings: FetchSettings,
+  io: ProcessIo,
+  names: readonly string[],
+  installed: InstalledApp | undefined,
+): Promise<number> {
+  const { group: [group] = [], to, list, name = defaultName() } = settings
+  if (group === undefined) throw new UsageError('name the group that has the files: --group GROUP')
+  if (to === undefined && !list) throw new UsageError('name the folder for the files: --to FOLDER')
   const hasTrial = (installed ?? settings.then ?? settings.check) !== undefined
   const isAtomic = !list && (settings.atomic || hasTrial)
   if (settings.packages && !isAtomic) {

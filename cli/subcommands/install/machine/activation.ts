@@ -6,6 +6,7 @@ import type { Settings } from '../settings.ts'
 import { findUnits } from './existing-units.ts'
 import { Services } from './service-monitor.ts'
 import { updatesUnitOf } from './systemd-units.ts'
+import { removeUndoRecord, saveUndoRecord } from './undo-record.ts'
 import { backUpUnits, restoreUnits, switchUnits, type UnitSite } from './unit-switch.ts'
 
 const CHECK_MS = 1_000
@@ -86,6 +87,7 @@ async function switchOnTrial(
   const backup = await backUpUnits(site)
   let failure: Error | undefined
   const trial = async (): Promise<void> => {
+    await saveUndoRecord(site, { generation, backup })
     try {
       await switchUnits(site, generation, units)
       await programs.restart()
@@ -97,8 +99,9 @@ async function switchOnTrial(
     } catch (error) {
       await restoreUnits(site, backup)
       failure = error as Error
-      throw error
     }
+    await removeUndoRecord(site)
+    if (failure !== undefined) throw failure
   }
 
   try {

@@ -47,6 +47,7 @@ import { clearDates, type Piece, writePieces } from './received-files.ts'
 import { needsCopyOfNode, readSettings, variablesOf, writeGeneration } from './runtime-folder.ts'
 import type { Services } from './service-monitor.ts'
 import { unitsOf } from './systemd-units.ts'
+import { removeUndoRecord } from './undo-record.ts'
 import { removeUnits, type UnitSite } from './unit-switch.ts'
 
 /** What the installer finds before it changes anything. */
@@ -272,6 +273,8 @@ export class Installer {
 
   async #tidy(): Promise<void> {
     const machine = this.#machine
+    // The record of an interrupted trial must not outlive the generation that it would restore.
+    await removeUndoRecord({ machine, app: this.#app })
     const current = await machine.targetOf(currentOf(this.#app))
     for (const name of machine.list(this.#installFolder)) {
       if (RUN_FOLDER.test(name) && name !== current)

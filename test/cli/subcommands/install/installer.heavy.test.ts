@@ -7,6 +7,10 @@ import { Installer } from '../../../../cli/subcommands/install/machine/installer
 import { ENABLED, Machine, UNITS } from '../../../../cli/subcommands/install/machine/machine.ts'
 import { unitsOf } from '../../../../cli/subcommands/install/machine/systemd-units.ts'
 import {
+  saveUndoRecord,
+  undoInterruptedTrial,
+} from '../../../../cli/subcommands/install/machine/undo-record.ts'
+import {
   backUpUnits,
   restoreUnits,
   switchUnits,
@@ -332,3 +336,21 @@ t.test('the settings can change without the code', NEEDS_PROC, async (t) => {
   t.match(machine.read('/opt/lyre/.install/shop/current/variables'), 'TOKEN="new"')
   t.equal(fs.realpathSync(`${root}/opt/lyre/shop`), version)
 })
+
+t.test(
+  'the updater restores the settings from before an unfinished trial',
+  NEEDS_PROC,
+  async (t) => {
+    const { root, machine } = begin(t, 'shop')
+    unpackSample('installed-machine.ndjson', root)
+    const site = { machine, app: 'shop', isBooted: true }
+    const backup = await backUpUnits(site)
+    await saveUndoRecord(site, { generation: 'new', backup })
+    t.equal(await undoInterruptedTrial(site), false, 'not before the switch')
+
+    const settings = merge({ main: ['main.js'] })
+    await switchUnits(site, 'new', unitsOf({ app: 'shop', settings, groups: [], isInvited: false }))
+    t.equal(await undoInterruptedTrial(site), true)
+    t.same(await backUpUnits(site), backup)
+  },
+)
