@@ -16,8 +16,8 @@ import { isAddon, isPlatformPackage, platformsOf } from './package-addons.ts'
 import { entriesOf, exclusionOf, idOf, layOut, projectOf } from './packages.ts'
 import type { Package } from './project-dependencies.ts'
 
-/** The platform of a machine, and the packages that it has built. */
-export type NativeTarget = Pick<InstallationFacts, 'platform' | 'builds'>
+/** The platform of a machine, the packages that it has built, and what it excludes itself. */
+export type NativeTarget = Pick<InstallationFacts, 'platform' | 'builds' | 'exclude'>
 
 /** The options of planNativePackages(). */
 export interface NativePlanOptions extends Pick<DeployOptions, 'exclude' | 'signal'> {
@@ -107,8 +107,12 @@ export async function planNative(
     const entry = { id: idOf(one), path: pathOf(one) }
     if (isExcluded(entry.path)) {
       // Some machines have it beside the application, but the others still need their builds.
-      if (machines.some((machine) => hasBuild(machine, one)))
-        native.push({ ...entry, replaces: [] })
+      const builders = machines.filter(
+        (machine) =>
+          hasAnyBuild(machine, one) && !exclusionOf(machine.exclude ?? exclude)(entry.path),
+      )
+      if (builders.length > 0) native.push({ ...entry, replaces: [] })
+      missing.push(...missingBuildsOf(one, { ...decision, builders }, machines))
       continue
     }
 
@@ -136,9 +140,7 @@ function decide(
   isRequired: boolean,
   machines: readonly NativeTarget[],
 ): Decision {
-  const name = packageNameOf(idOf(one))
-  const hasBuiltAny = ({ builds = [] }: NativeTarget): boolean =>
-    builds.some((id) => packageNameOf(id) === name)
+  const hasBuiltAny = (machine: NativeTarget): boolean => hasAnyBuild(machine, one)
   const lacksAddon = ({ platform }: NativeTarget): boolean =>
     platform !== undefined && !platforms.some((addon) => runsOn(addon, platform))
   const builders = machines.filter((machine) => hasBuiltAny(machine) || lacksAddon(machine))
@@ -147,6 +149,10 @@ function decide(
   const isLeftOut = dependent.length > 0 && dependent.length === machines.length
   const isUnbuilt = isRequired && !isLeftOut && platforms.length === 0
   return { builders, dependent, isLeftOut, isUnbuilt }
+}
+
+function hasAnyBuild({ builds = [] }: NativeTarget, one: Package): boolean {
+  return builds.map(packageNameOf).includes(packageNameOf(idOf(one)))
 }
 
 function hasBuild({ builds = [] }: NativeTarget, one: Package): boolean {

@@ -53,7 +53,11 @@ export async function platformsOf(
     if (platform === undefined) return undefined
     platforms.push({ ...platform, abi: await abiOf(store, addon, entries) })
   }
-  return platforms
+
+  // An addon without an ABI beside one that has it is a helper, like the test extension of SQLite.
+  const isCompiledHere = addons.every(({ name }) => name.startsWith('build/'))
+  const bound = platforms.filter(({ abi }) => abi !== undefined)
+  return isCompiledHere && bound.length > 0 ? bound : platforms
 }
 
 function supportsLinux({ fields: { os = [] } }: Package): boolean {

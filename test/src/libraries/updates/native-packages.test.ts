@@ -39,7 +39,10 @@ async function createFleet(machines: Record<string, string[]>) {
   const site = await createSite([])
   const add = async (name: string, [processor, ...builds]: string[]) => {
     const platform = { system: 'linux', processor, abi: '115' }
-    await site.on(name, { packages: true, installation: { name: 'app', platform, builds } })
+    await site.on(name, {
+      packages: true,
+      installation: { name: 'app', platform, builds, exclude: [] },
+    })
     for (const id of builds) {
       const path = `/opt/.native/app/current/${id}/node_modules/${id.replace(/@\d.*/, '')}`
       site.simulation.disk(site.nodes[name]).writeFile(`${path}/index.js`, id)
@@ -95,7 +98,10 @@ t.test("one version serves machines with builds and those that use the laptop's"
 
 t.test('an addon for another Node.js needs a build', async (t) => {
   const { send } = await createFleet({ pc: ['x64'] })
-  const addon = (symbol: string) => ({ 'a.node': Buffer.concat([X64, Buffer.from(symbol)]) })
+  const addon = (symbol: string) => ({
+    'build/helper.node': X64,
+    'build/a.node': Buffer.concat([X64, Buffer.from(symbol)]),
+  })
   const config = { 'build/config.gypi': '"node_module_version": 127' }
   await t.rejects(send(gpio('1.0.0', addon('node_register_module_v127'))), /must be built/)
   await t.rejects(send(gpio('1.0.0', { ...addon('node_module_register'), ...config })), /must be/)
@@ -129,6 +135,7 @@ t.test('a machine keeps its build if the package is excluded for others', async 
   const { send, codeOf } = await createFleet({ a: ['arm', 'gpio@1.0.0'], b: ['arm'] })
   await send(gpio(), { exclude: ['node_modules/gpio'] })
   t.same([codeOf('a'), codeOf('b')], ['gpio@1.0.0', undefined])
+  await t.rejects(send(gpio('2.0.0'), { exclude: ['node_modules/gpio'] }), /must be built on a:/)
 })
 
 t.test('a package without an addon is named if no machine builds it', async (t) => {
