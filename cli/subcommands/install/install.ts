@@ -127,7 +127,6 @@ async function run(flags: InstallFlags, io: ProcessIo, given: readonly string[])
         '--group',
         group,
         ...(flags.data ?? []).flatMap((path) => ['--data', path]),
-        ...(flags.exclude ?? []).flatMap((one) => ['--exclude', one]),
       ].map((word) => (/^[\w./-]+$/.test(word) ? word : shellWord(word)))
       print(`Send the next version with: ${ownCommand()} deploy ${sanitize(words.join(' '))}`)
     }

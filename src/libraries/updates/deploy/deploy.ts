@@ -99,6 +99,8 @@ export async function runDeploy(
       manifest: snapshot?.manifest ?? new Uint8Array(),
       release: store.release,
     }
+    // Warnings are emitted in a later turn, and have to come before the rollout.
+    await new Promise<void>((resolve) => lyre.clock.defer(resolve))
     signal.throwIfAborted()
     return await new Deployment(scope, hub, content, order).run()
   })

@@ -3,6 +3,7 @@
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { decodeManifest, type Manifest, seriesOf } from '../../../../protocol/files/files.ts'
+import { isEnvFile } from '../../../../protocol/updates/project-files.ts'
 import {
   carriesAll,
   FOUND,
@@ -244,7 +245,9 @@ export class ReleaseFolders {
         plan.privateFiles.withModes(manifest),
       )
       // The outgoing version stays on the disk, and may have the same secrets with open modes.
-      await plan.privateFiles.protect(root.disk, outgoing, plan.shipped)
+      // So may a .env that it leaves to the machine, of which the new version says nothing.
+      const left = plan.moved.filter(isEnvFile).map((file) => ({ name: file, mode: 0o640 }))
+      await plan.privateFiles.protect(root.disk, outgoing, [...plan.shipped, ...left])
       for (const same of plan.same) copies.set(same, await outgoing.contentOf(same))
       const former = state.current ?? (incoming.found.length > 0 ? FOUND : undefined)
       if (former !== undefined && (copies.size > 0 || (await this.has(former)))) {

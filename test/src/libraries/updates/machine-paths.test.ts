@@ -8,12 +8,14 @@ import { createMachine } from '../../../support/installer.ts'
 
 const excluding = (...exclude: string[]) => ({ installation: { name: 'app', exclude } })
 
-/** Deploys from a new laptop. @returns its warnings. */
-async function warningsOf(site, files, options = {}): Promise<string[]> {
+/** Deploys from a new laptop. @returns the warnings that come before the rollout. */
+async function warningsOf(site, files): Promise<string[]> {
   const lyre = await site.laptop(files)
   const warnings: string[] = []
-  lyre.on('warning', ({ text }) => warnings.push(text))
-  await site.simulation.runUntil(deploy(lyre, 'G', '/app', { probationMs: 0, ...options }))
+  const collect = ({ text }) => warnings.push(text)
+  const onRollout = () => lyre.off('warning', collect)
+  lyre.on('warning', collect)
+  await site.simulation.runUntil(deploy(lyre, 'G', '/app', { probationMs: 0, onRollout }))
   await site.simulation.runUntil(lyre.stop())
   return warnings
 }

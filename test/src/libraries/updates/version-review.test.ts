@@ -91,4 +91,9 @@ t.test('other users can read no copy of a private file (facts.md 4.3)', NEEDS_MO
   fs.writeFileSync(join(root, 'app/.env'), 'from an earlier Lyre')
   await install()
   check('when a version without facts has replaced it')
+
+  fs.chmodSync(join(root, 'opt/app/.env'), 0o644)
+  fs.writeFileSync(join(root, 'app/.lyre-facts.json'), '{"exclude":[".env"]}')
+  await install()
+  check('when it has become a file of the machine')
 })
