@@ -1,6 +1,7 @@
 // Puts new code and settings into service. If that breaks programs that ran, it restores both.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { readKeptNodes } from '../health/kept-nodes.ts'
 import { ProgramRun } from '../health/program-run.ts'
 import type { Settings } from '../settings.ts'
 import { findUnits } from './existing-units.ts'
@@ -116,7 +117,8 @@ async function switchOnTrial(
 async function startAgain({ machine, app }: UnitSite, units: readonly string[]): Promise<string> {
   const restored = 'The previous code and settings are restored'
   const programs = new Services(machine, { app, units, settings: {}, isExempt: false })
-  await programs.restart()
+  // The failed version still runs, and says nothing about the nodes of the restored one.
+  await programs.restart(readKeptNodes(machine, app))
   return await programs.settle().then(
     () => `${restored}, and the programs run again.`,
     ({ message }: Error) => `${restored}, but ${message}`,

@@ -1,5 +1,6 @@
 // Restarts the services for `lyre install` and `lyre restart`, and shows the journal if one fails.
 
+import type { KeptNodes } from '../health/kept-nodes.ts'
 import { ProgramError, StartTrial, type StartTrialOptions } from '../health/start-trial.ts'
 import type { Machine } from './machine.ts'
 
@@ -19,10 +20,13 @@ export class Services {
     this.#trial = new StartTrial(machine, options)
   }
 
-  /** Restarts the units. It ignores a failure, because check() reports that with the journal. */
-  async restart(): Promise<void> {
+  /**
+   * Restarts the units. It ignores a failure, because check() reports that with the journal.
+   * @param kept the programs that need a node. Default: those that keep one now.
+   */
+  async restart(kept?: KeptNodes): Promise<void> {
     const trial = this.#trial
-    await trial.expect(this.#options.isExempt ? new Map() : await trial.findKeptNodes())
+    await trial.expect(this.#options.isExempt ? new Map() : (kept ?? (await trial.findKeptNodes())))
     await trial.restart()
   }
 

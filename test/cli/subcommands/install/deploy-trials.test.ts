@@ -1,6 +1,7 @@
 /** How the installed updater judges a new version. */
 
 import t from 'tap'
+import { Services } from '../../../../cli/subcommands/install/machine/service-monitor.ts'
 import { DeployTrials } from '../../../../cli/subcommands/install/updater/deploy-trials.ts'
 import { type Behaviour, createPi } from '../../../support/installed-programs.ts'
 import { NEEDS_PROC } from '../../../support/platform.ts'
@@ -96,4 +97,18 @@ t.test('a failure has the last lines, without the values of variables', NEEDS_PR
   const pi = createPi(t, {}, { variables: [['LIMITS', 'sesame']] })
   const output = 'SyntaxError: "sesame" is not JSON\n    at /app/a.js:1:6\n'
   t.match(await deploy(pi, { crashesAt: 1, output }), '"$LIMITS" is not JSON | at /app/a.js:1')
+})
+
+t.test('an install needs the node too, but its undo only a former one', NEEDS_PROC, async (t) => {
+  const install = async (isExempt: boolean, kept?: Map<string, number>): Promise<void> => {
+    const pi = createPi(t, { nodeAt: 0 })
+    const options = { ...pi.installed, units: ['app.service'], isExempt, pause: pi.pause }
+    const services = new Services(pi.installed.machine, options)
+    pi.version = {}
+    await services.restart(kept)
+    await services.settle()
+  }
+  await t.rejects(install(false), NO_NODE)
+  await t.resolves(install(true))
+  await t.resolves(install(false, new Map()))
 })
