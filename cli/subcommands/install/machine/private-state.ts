@@ -14,9 +14,13 @@ export function hasPrivateState(machine: Machine, app: string): boolean {
 /** Call it while the programs are stopped, and before their units are replaced. */
 export async function movePrivateState(machine: Machine, app: string): Promise<void> {
   await move(machine, app)
+
+  // systemd gives a folder of root to the user, with its content. It would leave one of `nobody`.
+  const path = machine.at(`/var/lib/${app}`)
+  const chown = ['-exec', 'chown', `root:${userOf(app)}`, '{}', '+']
+  await machine.run('find', path, '-maxdepth', '1', '-type', 'd', ...chown)
   // Other users could not enter /var/lib/private, so they stay out.
-  await machine.run('chgrp', userOf(app), machine.at(`/var/lib/${app}`))
-  await machine.run('chmod', 'o=', machine.at(`/var/lib/${app}`))
+  await machine.run('chmod', 'o=', path)
 }
 
 /** Replaces nothing except systemd's links. */
