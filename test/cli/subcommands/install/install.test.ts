@@ -46,10 +46,12 @@ async function createPlanner(t) {
       keys: { network: former.publicKey, device: undefined },
       settings: {},
       units: [],
+      isRunning: false,
+      packageNames: [],
       ...changes,
     }
     const setup = {
-      target: { look: async () => findings },
+      target: { look: async () => findings, missing: async (paths: string[]) => paths },
       app: 'app',
       folder,
       flags: { dryRun: true, ...flags },
@@ -132,4 +134,20 @@ t.test('an interrupted admission goes on, and another machine does not get its n
     'admit it as the device pi (door)',
   )
   t.throws(() => plan({ network: undefined, device: undefined }), /first run lyre revoke pi/)
+})
+
+t.test('--settings-only is refused if the machine needs code', async (t) => {
+  const { plan } = await createPlanner(t)
+  const units = [{ name: 'app.service', author: 'install' }] as const
+  const installed = { units, settings: { group: 'FLEET' } }
+  const flags = { settingsOnly: true }
+  await t.rejects(plan({}, [], flags), /app is not installed there: leave out --settings-only/)
+  await t.rejects(plan(installed, [], { ...flags, group: 'SHOP' }), /belongs to its --group/)
+  await t.rejects(plan(installed, [], flags), /there is no \/opt\/lyre\/app\/main.js/)
+})
+
+t.test('a new SD card is told that it lacks the settings of the old one', async (t) => {
+  const { plan, warnings } = await createPlanner(t)
+  await plan({}, [], { replace: true })
+  t.match(warnings, [/none of the settings of the former pi.*--program, --env/])
 })
