@@ -133,7 +133,7 @@ export async function planNative(
   return { facts: { native, optionalAddons }, missing, unbuilt }
 }
 
-/** Follows facts.md 3.2 and 3.3. */
+/** A machine that has built a package keeps doing so, whichever computer deploys. */
 function decide(
   one: Package,
   platforms: readonly Platform[],

@@ -64,14 +64,14 @@ async function createFleet(machines: Record<string, string[]>) {
   return { site, add, send, warnings, codeOf, has }
 }
 
-t.test('a built package stays behind with all that only it needs (facts.md 3.3)', async (t) => {
+t.test('a built package stays behind with all that only it needs', async (t) => {
   const { site, send, codeOf, has } = await createFleet({ pi: ['arm64', 'gpio@1.0.0'] })
   await send(gpio())
   t.same([codeOf('pi'), has('nan'), has('shared')], ['gpio@1.0.0', false, true])
   t.equal(site.read('pi', 'node_modules/.bin/gpio'), 'gpio@1.0.0')
 })
 
-t.test('no machine switches while one lacks a build (facts.md 3.2)', async (t) => {
+t.test('no machine switches while one lacks a build', async (t) => {
   const fleet = await createFleet({ a: ['arm64', 'gpio@2.0.0'], b: ['x64', 'gpio@1.0.0'] })
   await t.rejects(fleet.send(gpio('2.0.0', { 'a.node': X64 })), {
     message: 'gpio@2.0.0 must be built on b: run lyre install b.local --app /app',
@@ -151,7 +151,7 @@ t.test('a package from git is not looked up in the registry', async (t) => {
   await t.rejects(send({ ...gpio(), 'package.json': project }), /is from no registry/)
 })
 
-t.test('a machine checks builds and addons itself (facts.md 3.4, facts.md 3.5)', async (t) => {
+t.test('a machine checks builds and addons itself', async (t) => {
   const machine = await createMachine()
   await machine.open()
   machine.versions.platform = { system: 'linux', processor: 'arm64' }
