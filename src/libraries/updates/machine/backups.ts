@@ -60,6 +60,20 @@ export class Backups {
     this.#unreported.push({ name, path, reason: REASONS.stuck })
   }
 
+  /**
+   * Lists the local entries that a release folder has before a switch, so far without places. A
+   * rollback restores only these, and no later damage to the folder.
+   */
+  async expect(releaseFolder: string, names: readonly string[]): Promise<void> {
+    if (names.length === 0) return
+    await this.#writePlaces(backupListOf(releaseFolder), new Map(names.map((name) => [name, ''])))
+  }
+
+  /** The names that expect() has listed. */
+  async expectedOf(releaseFolder: string): Promise<Set<string>> {
+    return new Set((await this.#readPlaces(backupListOf(releaseFolder))).keys())
+  }
+
   /** Backs up a file as a hard link, so that an atomic rename can replace the original. */
   async keep(folder: string, name: string, reason: string): Promise<void> {
     const { disk } = this.#root
@@ -140,7 +154,7 @@ export class Backups {
     }
 
     for (const [name, place] of places) {
-      if (isData(name)) continue
+      if (place === '' || isData(name)) continue
       const path = root.at(place, name)
       if (await root.bestEffort.attempt(`bring back ${path}`, restore(name, place))) continue
       this.#unreported.push({ name, path, reason: REASONS.notBack })

@@ -1,5 +1,6 @@
 // Cleans up inactive release folders: moves their local entries to `aside`, and deletes a folder once no program runs from it.
 
+import { isWithin } from '../../files/receiving/name-checks.ts'
 import { UsageError } from '../../kit.ts'
 import { type Backups, backupListOf, DISPLACED, REASONS } from './backups.ts'
 import {
@@ -26,8 +27,6 @@ const REDIRECTS_MAX = 8
 interface Cleaning {
   readonly data: DataPaths
   readonly carried: DataPaths
-  /** Whether a rollback to this version brings them back. */
-  readonly isRestorable: boolean
 }
 
 /** The release folders of an install root, apart from the visible one. */
@@ -79,7 +78,7 @@ export class FormerReleaseFolders {
   async clean(
     releaseFolder: ReleaseFolder,
     visible: ReleaseFolder | undefined,
-    { data, carried, isRestorable }: Cleaning,
+    { data, carried }: Cleaning,
     removes: boolean,
   ): Promise<void> {
     const root = this.#root
@@ -95,9 +94,12 @@ export class FormerReleaseFolders {
       if (releaseFolder.isShipped(name)) return REASONS.changed
       return visible?.isShipped(name) ? REASONS.inTheWay : REASONS.leftOver
     }
+    const expected = await this.#backups.expectedOf(releaseFolder.name)
     const listOf = (name: string): string | undefined => {
       if (carried.has(name) && reasonOf(name) === REASONS.inTheWay) return DISPLACED
-      return isRestorable && !data.has(name) ? backupListOf(releaseFolder.name) : undefined
+      return isWithin(name, expected) && !data.has(name)
+        ? backupListOf(releaseFolder.name)
+        : undefined
     }
     const unmoved = await this.#backups.takeFrom(releaseFolder.name, names, reasonOf, listOf)
     for (const name of unmoved) this.#backups.reportStuck(name, releaseFolder.pathOf(name))

@@ -254,6 +254,7 @@ export class ReleaseFolders {
         await this.#makeFolderOf(former)
         await ReleaseFolder.writeCopies(root.store, root.at(nameOf(former)), copies)
       }
+      if (state.current) await this.#backups.expect(nameOf(state.current), plan.locals)
       await this.#former.makeWay(await this.#releaseFolderOf(name), outgoing, plan.shared)
       await root.disk.rename(tempPath, root.at(name))
       await root.disk.sync(root.path)
@@ -349,10 +350,7 @@ export class ReleaseFolders {
     const programs = names.every((name) => kept.includes(name)) ? [] : await listPrograms(root.disk)
     for (const name of names) {
       const removes = !kept.includes(name) && !(await this.#former.isInUse(name, programs))
-      // A rollback restores what the version had at the switch, and no later damage to it.
-      const isRestorable = coming === undefined && namesOf(previous).includes(name)
-      const cleaning = this.#clean(state, name, { removes, isRestorable })
-      await root.bestEffort.attempt(`clean up ${root.at(name)}`, cleaning)
+      await root.bestEffort.attempt(`clean up ${root.at(name)}`, this.#clean(state, name, removes))
     }
     await this.#former.limitRedirects()
   }
@@ -363,11 +361,7 @@ export class ReleaseFolders {
     await bestEffort.attempt(`remove ${path}`, removeAll(disk, path))
   }
 
-  async #clean(
-    state: UpdateState,
-    name: string,
-    { removes, isRestorable }: { removes: boolean; isRestorable: boolean },
-  ): Promise<void> {
+  async #clean(state: UpdateState, name: string, removes: boolean): Promise<void> {
     const { current } = state
     const data = new DataPaths(state.data)
     const from = await this.#releaseFolderOf(name)
@@ -376,12 +370,7 @@ export class ReleaseFolders {
     const shared = this.#sharedData(data)
     if (to === undefined) await shared.gather(from, false)
     else await this.#collect(state, shared, { from, to, kind: switchKindOf(state) })
-    await this.#former.clean(
-      from,
-      to,
-      { data, carried: new DataPaths(state.carried), isRestorable },
-      removes,
-    )
+    await this.#former.clean(from, to, { data, carried: new DataPaths(state.carried) }, removes)
   }
 
   /** Moves files that a program has saved in a former release folder to the visible one. */

@@ -44,6 +44,8 @@ export interface Plan extends Pick<PlanInput, 'excluded' | 'privateFiles'> {
   readonly written: readonly EntryState[]
   /** The entries of the outgoing release folder, with the owners and modes that the operator gave them. */
   readonly former: ReadonlyMap<string, Ownership>
+  /** The local entries of the outgoing release folder, which a rollback to it restores. */
+  readonly locals: readonly string[]
   /** Locally changed files and links that the new version does not change. They are copied into the new release folder. */
   readonly copied: readonly LocalEntry[]
   /**
@@ -132,6 +134,7 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
     shipped,
     written,
     former: entries,
+    locals: locals.map(({ name }) => name),
     copied,
     moved: [...moved, ...newlyExcluded(input, entries)],
     same,

@@ -93,6 +93,20 @@ t.test('a rollback restores what its version had displaced', async (t) => {
   t.same(own.map(machine.read), own)
 })
 
+t.test('a rollback also restores after a power cut before the clean-up', async (t) => {
+  const machine = await createMachine({ overwrite: true })
+  await machine.open()
+  const first = await machine.publish({ main: 'one' })
+  await machine.install(first, [])
+  machine.write('app/main')
+  machine.begin(await machine.publish({ main: 'two' }), []).catch(() => {})
+  await machine.run(() => machine.state.previous !== undefined)
+  machine.crash()
+  await machine.resume()
+  await machine.install(first, [])
+  t.equal(machine.read('app/main'), 'app/main')
+})
+
 t.test('a .env that was written on a machine stays, also without a pattern', async (t) => {
   const machine = await createMachine()
   await machine.open()
