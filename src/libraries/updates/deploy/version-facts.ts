@@ -61,7 +61,7 @@ export function withPrivate(
   return { ...facts, private: [...names].filter((name) => !isWithin(parentOf(name), names)).sort() }
 }
 
-/** One warning for each fact that some of the machines would ignore (facts.md 1.4). */
+/** One warning for each fact that some of the machines would ignore. */
 export function oldUpdaterWarnings(
   machines: readonly MachineRecord[],
   facts: VersionFacts,

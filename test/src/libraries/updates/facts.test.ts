@@ -24,7 +24,7 @@ t.test('a machine announces its installation before it has a version', async (t)
   t.same(installationsOf(watcher, 'G', 'other'), [])
 })
 
-t.test('a deploy names the updaters that would ignore a fact (facts.md 1.4)', async (t) => {
+t.test('a deploy names the updaters that would ignore a fact', async (t) => {
   const machines = [
     { peer: { name: 'old' }, value: {} },
     { peer: { name: 'new' }, value: { obeys: ['exclude'] } },

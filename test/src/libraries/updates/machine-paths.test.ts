@@ -20,7 +20,7 @@ async function warningsOf(site, files): Promise<string[]> {
   return warnings
 }
 
-t.test('a deploy leaves out what a machine excludes, and says so (facts.md 4.1)', async (t) => {
+t.test('a deploy leaves out what a machine excludes, and says so', async (t) => {
   const site = await createSite(['a'])
   await site.deploy({ main: 'one', '.env': 'first' })
   await site.on('b', excluding('.env', 'open.db*', 'absent'))
@@ -47,7 +47,7 @@ t.test('a deploy names an installed updater that cannot announce its patterns', 
   t.match(warnings, [/updater of old is too old/])
 })
 
-t.test('excluded files survive a publisher that ships them (facts.md 4.2)', async (t) => {
+t.test('excluded files survive a publisher that ships them', async (t) => {
   const machine = await createMachine({ overwrite: true })
   await machine.open()
   const first = await machine.publish({ main: 'one', 'brought.key': 'first', 'logs/a': 'first' })

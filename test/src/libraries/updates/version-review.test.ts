@@ -64,7 +64,7 @@ t.test('the facts name the outermost private entries', NEEDS_MODES, async (t) =>
   t.has(facts, { text: '{"private":[".env","keys"]}\n' })
 })
 
-t.test('other users can read no copy of a private file (facts.md 4.3)', NEEDS_MODES, async (t) => {
+t.test('other users can read no copy of a private file', NEEDS_MODES, async (t) => {
   const root = t.testdir({ app: { main: 'one', '.env': 'secret' }, opt: {} })
   const programGid = process.getgid() || 4_242
   const install = () =>
