@@ -95,7 +95,7 @@ function listFor(core: Core, asker: PeerRecord, group: string): MemberList {
   const isChanging = (peer: PeerRecord): boolean =>
     peer.present
       ? peer.state !== 'entered' || now - peer.sinceAt < LISTEN_MS
-      : peer.source !== 'list' && standingOf(peer, '') === 'entering'
+      : peer.source !== 'list' && listedStandingOf(core, peer, '') === 'entering'
   // Nodes on one machine share the same blind spots, so the asker needs a witness on another machine.
   const sharesBlindSpots =
     isOnOwnMachine(core, asker) &&
@@ -108,7 +108,7 @@ function listFor(core: Core, asker: PeerRecord, group: string): MemberList {
     ways: search.ways,
     hasSearched: now >= search.endAt && !sharesBlindSpots,
     isSettled: !search.missesMachine(endpoints, now) && !others.some(isChanging),
-    members: known.map((peer) => memberOf(peer, group)),
+    members: known.map((peer) => memberOf(core, peer, group)),
     guests: known
       .filter((peer) => isGuest(core, peer, asker, group))
       .map((peer) => guestOf(peer, group)),
@@ -129,12 +129,20 @@ function guestOf({ uuid, headers }: PeerRecord, group: string): Guest {
   return { uuid, isOnlooker: isVisiting || headers[OBSERVER_HEADER] === 'yes' }
 }
 
-function memberOf(peer: PeerRecord, group: string): Member {
+/** Like standingOf(), but a new record does not make an unreachable node new (members.md 2.8). */
+function listedStandingOf({ search, options }: Core, peer: PeerRecord, group: string): Standing {
+  const { beaconAt = Number.NEGATIVE_INFINITY } = search.unreached.about(peer.uuid)
+  const hasFailedBefore = peer.sinceAt - beaconAt < options.evasiveTimeoutMs
+  const isConnected = peer.present || peer.heard || peer.isUp
+  return hasFailedBefore && !isConnected ? 'unreachable' : standingOf(peer, group)
+}
+
+function memberOf(core: Core, peer: PeerRecord, group: string): Member {
   const { uuid, name, source, liveness, sinceAt } = peer
   const isAnnounced = liveness.beaconAt > sinceAt || ANNOUNCING.includes(source)
   // Treat a peer that only our own program named (as a seed, or manually) as private, because it may belong to another network.
   const isPrivate = !isAnnounced && (source === 'seed' || source === 'manual')
-  const standing = isPrivate && peer.present ? 'outside' : standingOf(peer, group)
+  const standing = isPrivate && peer.present ? 'outside' : listedStandingOf(core, peer, group)
   return { uuid, standing, endpoint: publicEndpoint(peer.endpoint), name, isAnnounced }
 }
 

@@ -24,6 +24,7 @@ export function discardMessages(core: Core, peer: PeerRecord): void {
 export function forget(core: Core, peer: PeerRecord, reason: string, uuid?: Uuid): void {
   const { endpoint, isSeed, contact } = peer
   core.search.unreached.keepHello(peer)
+  core.search.unreached.keepFailure(peer)
   core.connections.closeOutbound(peer, reason)
   core.connections.closeInbound(peer, reason)
   const newcomer = core.probes.close(peer)?.newcomer

@@ -1,6 +1,6 @@
 // Remembers facts about nodes that cannot enter. Their peer records expire soon, and the next
 // beacon or member list would make them look new.
-// Spec: members.md 5.3, 5.6 and 6.3.
+// Spec: members.md 2.8, 5.3, 5.6 and 6.3.
 
 import type { Uuid } from '../base/bytes.ts'
 import { RecentMap } from '../base/recent-map.ts'
@@ -12,6 +12,8 @@ export interface UnreachedNode {
   readonly isGivenUp?: boolean
   /** Whether the witnesses could not reach it either. */
   readonly isIsolated?: boolean
+  /** When its last beacon had arrived, if its record expired as unreachable. */
+  readonly beaconAt?: number
   /** The groups in the last HELLO of a foreign node. */
   readonly groups?: ReadonlySet<string> | undefined
 }
@@ -37,6 +39,12 @@ export class UnreachedNodes {
   keepHello({ uuid, contact, resumable, groups }: PeerRecord): void {
     if (contact !== 'heard' || resumable) return
     this.note(uuid, { groups: groups.size <= GROUPS_MAX ? groups : undefined })
+  }
+
+  /** Call it before a record is discarded. */
+  keepFailure({ uuid, unreachable, liveness, sinceAt }: PeerRecord): void {
+    const { beaconAt } = liveness
+    if (unreachable !== undefined && beaconAt > sinceAt) this.note(uuid, { beaconAt })
   }
 
   /** The node has been a peer, so these facts are outdated. */

@@ -563,6 +563,20 @@ t.test('a witness marks a visitor as a guest for another visitor (members.md 2.7
   t.equal(new Node(2, { hello: { 2: visitor } }).ask().guests, undefined)
 })
 
+t.test('a node stays unreachable while its beacons go on (members.md 2.8)', async (t) => {
+  const node = new Node(1)
+  const standings = Array.from({ length: 70 }, () => {
+    node.discover(2)
+    node.pass(1_000)
+    return node.ask().members[0]?.standing
+  })
+  t.notOk(standings.slice(7).includes('entering'))
+
+  node.pass(60_000)
+  node.discover(2)
+  t.equal(node.ask().members[0].standing, 'entering', 'after an absence it gets a new chance')
+})
+
 t.test('a guest is awaited briefly, and an onlooker is not named (members.md 5.8)', async (t) => {
   for (const ways of [[BEACON], ['gossip']]) {
     const node = new Node(1, { ways })
