@@ -5,6 +5,10 @@ import { sanitize } from '../terminal/control-characters.ts'
 import { listNames } from './event-formatter.ts'
 import { comparePeers } from './sort-order.ts'
 
+/** Why this node has no connection to a node that its peers know, and what to do. */
+export const FIREWALL_ADVICE =
+  'there is no connection; if the other machine is on, firewalls probably block both directions. lyre doctor shows how to open this one'
+
 /** The fields of a JSON reply that say whether it is complete. */
 export interface Completeness {
   readonly isComplete: boolean

@@ -274,10 +274,13 @@ class Chat {
     }
   }
 
-  /** Waits until our messages are confirmed and file transfers have ended. @returns whether each message reached at least one peer. */
+  /**
+   * Waits until our messages are confirmed and file transfers have ended.
+   * @returns whether each message reached a peer and skipped no member.
+   */
   async #reportOutcome(): Promise<boolean> {
     const { signal } = this.#options
-    const { deliveries } = this.#conversation
+    const { deliveries, unreached } = this.#conversation
     while (this.#conversation.isBusy && !signal.aborted)
       await pause(CONFIRM_INTERVAL_MS, signal).catch(() => undefined)
     if (deliveries.outcome.sent === 0) return true
@@ -287,7 +290,7 @@ class Chat {
       await pause(CONFIRM_INTERVAL_MS, signal).catch(() => undefined)
     }
     for (const [uuid, count] of unreadCounts(this.#lyre)) deliveries.settle(uuid, count)
-    this.#conversation.notice(describeOutcome(deliveries.outcome))
-    return deliveries.isDelivered
+    this.#conversation.notice(describeOutcome(deliveries.outcome, unreached.skipped))
+    return deliveries.isDelivered && unreached.skipped.length === 0
   }
 }

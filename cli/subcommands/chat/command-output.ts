@@ -141,10 +141,15 @@ export function describeRooms({ lyre, formatter, rooms, labelOf }: ChatContext):
 export const NO_GROUP = 'you are in no group; type /join GROUP'
 
 /** Describes whether the messages of a non-interactive chat were delivered. */
-export function describeOutcome({ sent, unheard, lost }: Outcome): string {
+export function describeOutcome(
+  { sent, unheard, lost }: Outcome,
+  skipped: readonly string[] = [],
+): string {
   const messages = sent === 1 ? 'your message' : `your ${sent} messages`
   if (unheard === sent) return `${messages} reached nobody`
   if (unheard > 0) return `${unheard} of ${messages} reached nobody`
+  if (skipped.length > 0)
+    return `${sanitize(listNames(skipped))} did not get ${sent === 1 ? '' : 'all of '}${messages}`
   if (lost > 0) return `${messages} may not have reached everybody`
   return `${messages} ${sent === 1 ? 'has' : 'have'} arrived`
 }

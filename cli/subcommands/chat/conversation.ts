@@ -12,6 +12,7 @@ import {
 import { Presence } from '../../shared/absent-peers.ts'
 import { ROOM_LINES_MAX, type RoomSummary, Rooms } from '../../shared/chat-rooms.ts'
 import { EventFormatter, formatTime, pluralize } from '../../shared/event-formatter.ts'
+import { FIREWALL_ADVICE } from '../../shared/incomplete-results.ts'
 import { sorted } from '../../shared/sort-order.ts'
 import { isVisitor } from '../../shared/visitor-headers.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
@@ -52,6 +53,7 @@ import { SentFiles } from './sent-files.ts'
 import { ChatStatus } from './status.ts'
 import { Transcript } from './transcript.ts'
 import { couldBeName, isPath, splitPaths, unquote } from './typed-paths.ts'
+import { UnreachedMembers } from './unreached-members.ts'
 import { Whispers } from './whispers.ts'
 
 /** How many lines /history shows by default. */
@@ -80,6 +82,7 @@ export interface ConversationOptions {
 
 export class Conversation {
   readonly deliveries = new Deliveries()
+  readonly unreached = new UnreachedMembers((line) => this.notice(line))
   readonly sent: SentFiles
   readonly #options: ConversationOptions
   readonly #rooms = new Rooms()
@@ -150,6 +153,7 @@ export class Conversation {
     for (const group of lyre.ownGroups()) {
       this.#rooms.add(group)
       this.#received.join(group)
+      void this.unreached.find(lyre, group)
     }
     if (!this.#options.liveOnly) {
       // Show earlier lines only on a terminal, because a program could mistake an old line for a new command.
@@ -167,9 +171,9 @@ export class Conversation {
     for (const line of describeSelf(this.#lyre)) this.notice(line)
   }
 
-  /** Whether a file transfer is in progress. */
+  /** Whether a file transfer, or the search for members that miss a line, is in progress. */
   get isBusy(): boolean {
-    return this.sent.isBusy || this.#received.isBusy
+    return this.sent.isBusy || this.#received.isBusy || this.unreached.isBusy
   }
 
   /** Whether a command has failed, a file has not arrived, or events were dropped. */
@@ -459,6 +463,7 @@ export class Conversation {
     this.#lyre.shout(group, body)
     this.#earlier?.recordOwn(group, body)
     this.deliveries.add(members)
+    void this.unreached.handleLine(this.#lyre, group)
     this.#echo(this.#formatter.own(body, { group }), group)
     if (members.length > 0) return
     // Without a terminal, undelivered messages are reported at exit instead.
@@ -476,6 +481,7 @@ export class Conversation {
     }
     this.#received.join(group)
     this.#earlier?.join(group)
+    void this.unreached.find(this.#lyre, group)
     this.#rooms.add(group)
     this.#rooms.enter(group)
     this.#received.dismiss()
@@ -602,6 +608,11 @@ export class Conversation {
       this.#sendTo(found?.peer, found?.text ?? '')
       return
     }
+    // The name may belong to a member that has come since the last search.
+    for (const group of this.#lyre.ownGroups()) void this.unreached.find(this.#lyre, group)
+    const unreached = this.unreached.nameIn(rest)
+    if (unreached !== undefined && !isPath(rest))
+      throw new UsageError(`nothing is sent to ${sanitize(unreached)}: ${FIREWALL_ADVICE}`)
     // A file for one person must not reach the room because a folder has their name.
     const paths = splitPaths(rest)
     const doubtful = paths.length > 1 ? paths.find(couldBeName) : undefined
