@@ -1,12 +1,13 @@
 // Combines the status replies of all peers: a row for each node, including missing ones, and whether the result is complete.
 
-import type { Device, Lyre, Peer, PeerStatus, Problem, Synced } from '../../../src/index.ts'
+import type { Device, Lyre, Peer, PeerStatus, Problem } from '../../../src/index.ts'
 import { type SharedCause, sharedCausesOf } from '../../../src/index.ts'
 import { pluralize } from '../../shared/event-formatter.ts'
 import { matchesPeer } from '../../shared/peer-flags.ts'
 import { compareTexts, sorted } from '../../shared/sort-order.ts'
 import { isNameless, isTab, isVisitor } from '../../shared/visitor-headers.ts'
 import { type DeviceRow, deviceOfName, deviceRowsOf, listingOf } from './device-presence.ts'
+import type { NodeSearch } from './node-search.ts'
 
 /** One node. */
 export interface Row {
@@ -49,7 +50,7 @@ export function surveyOf(
   all: readonly PeerStatus[],
   expected: readonly string[],
   optional: readonly string[] = [],
-  synced: Synced = { isComplete: true, missing: [] },
+  synced: NodeSearch = { isComplete: true, missing: [] },
 ): Survey {
   const listing = listingOf(lyre)
   const nodesHere = all.map(({ peer }) => peer).filter((peer) => !isTab(peer))
@@ -159,7 +160,7 @@ function rowOf({
 function doubtsOf(
   lyre: Lyre,
   all: readonly PeerStatus[],
-  { isComplete, missing }: Synced,
+  { isComplete, missing, leftOut = [] }: NodeSearch,
 ): string[] {
   if (all.length + missing.length === 0) return ['no peer has answered']
   const doubts = isComplete || missing.length > 0 ? [] : ['the search for nodes did not end']
@@ -168,17 +169,18 @@ function doubtsOf(
   const silent = [...pending.map(({ peer }) => peer), ...absent]
   if (silent.length > 0) doubts.push(`no answer from ${listOf(silent.map(({ name }) => name))}`)
   if (all.length === 0) return doubts
+  const explained = [...absent, ...leftOut]
   const unmet = lyre
     .diagnostics()
     .peers.filter(({ state, source }) => APPROACHING.includes(state) && source !== 'gossip')
-    .filter(({ uuid }) => !absent.some((peer) => peer.uuid === uuid))
+    .filter(({ uuid }) => !explained.some((peer) => peer.uuid === uuid))
     .filter(({ unreachable }) => !unreachable?.includes(LOCKED_OUT))
   if (unmet.length > 0)
     doubts.push(`no contact yet with ${listOf(unmet.map(({ endpoint }) => endpoint))}`)
   // Also compare peer counts, because member lists are not sent by older versions, and do not apply to nodes behind a gateway.
   const widest = all.reduce((one, other) => (other.peerCount > one.peerCount ? other : one))
   const moreCount = widest.peerCount + 1 - all.length
-  if (moreCount > unmet.length + absent.length) {
+  if (moreCount > unmet.length + explained.length) {
     doubts.push(
       `${widest.peer.name} sees ${pluralize(moreCount, 'more node')}, perhaps on its own machine with interface: '127.0.0.1'`,
     )

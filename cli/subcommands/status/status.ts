@@ -9,6 +9,7 @@ import {
   type StatusWatch,
   UsageError,
 } from '../../../src/index.ts'
+import { listNames } from '../../shared/event-formatter.ts'
 import {
   type NodeSettings,
   parseText,
@@ -18,6 +19,7 @@ import {
   withNetwork,
   withWait,
 } from '../../shared/flags.ts'
+import { FIREWALL_ADVICE } from '../../shared/incomplete-results.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
@@ -27,6 +29,7 @@ import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { type DeviceRow, listingOf } from './device-presence.ts'
 import { findDuplicateServers, withDuplicateServers } from './duplicate-servers.ts'
+import { isUnconnected, type NodeSearch, searchNodes } from './node-search.ts'
 import { type Row, type Survey, surveyOf } from './node-summary.ts'
 
 /** The flags of `lyre status`. */
@@ -112,7 +115,7 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
     }
     await lyre.start({ signal: visit.signal })
     const endAt = network.now + wait
-    const search = () => lyre.synced({ signal: visit.signal, timeoutMs })
+    const search = () => searchNodes(lyre, { signal: visit.signal, timeoutMs })
     let synced = await search()
     const takeSurvey = () =>
       surveyOf(lyre, withDuplicateServers(lyre, watch.list()), expect, optional, synced)
@@ -127,6 +130,7 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
         '--expect takes no pattern, because that cannot say who is missing: list the names',
       )
     show(visit, survey)
+    showDoubts(visit, survey, synced, wait)
     if (settings.acknowledge) {
       if (!(await acknowledge(visit, watch, wait))) return 1
       survey = takeSurvey()
@@ -140,6 +144,7 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
       if (fingerprintOf(survey) === fingerprintOf(before)) continue
       visit.print('')
       show(visit, survey)
+      showDoubts(visit, survey, synced, wait)
       await visit.output.ready()
     }
     return survey.isWell ? 0 : 1
@@ -172,7 +177,7 @@ async function acknowledge(visit: Visit, watch: StatusWatch, waitMs: number): Pr
   return false
 }
 
-function show({ lyre, print, printJson, warn }: Visit, survey: Survey): void {
+function show({ lyre, print, printJson }: Visit, survey: Survey): void {
   const { nodes, causes, devices, doubts } = survey
   printJson({ reply: 'status', ...survey })
   // Do not split the table by width: the terminal wraps the long texts of its last column.
@@ -194,8 +199,24 @@ function show({ lyre, print, printJson, warn }: Visit, survey: Survey): void {
   const shown = (cells: readonly string[]) =>
     cells.filter((_, index) => devices !== undefined || HEADS[index] !== 'DEVICE')
   if (lines.length > 0) print(tableOf(shown(HEADS), lines.map(shown), layout))
+}
+
+function showDoubts(
+  { lyre, warn }: Visit,
+  { doubts }: Survey,
+  { missing, leftOut = [] }: NodeSearch,
+  waitMs: number,
+): void {
+  const isAbsent = ({ uuid }: { readonly uuid: string }): boolean => lyre.peer(uuid) === undefined
+  const names = leftOut.filter(isAbsent).map(({ name, endpoint }) => sanitize(name || endpoint))
+  if (names.length > 0) warn(`left out ${listNames(names)}: ${FIREWALL_ADVICE}`)
   if (doubts.length === 0) return
-  const hints = lyre.peers().length === 0 ? hintsOfSearch(lyre) : ['give it more time: --wait 30s']
+
+  const unmet = [...missing, ...lyre.diagnostics().peers].filter(isAbsent)
+  const hints: string[] = []
+  if (lyre.peers().length === 0) hints.push(...hintsOfSearch(lyre))
+  else if (unmet.some(isUnconnected)) hints.push(FIREWALL_ADVICE)
+  else if (waitMs < 30_000) hints.push('give it more time: --wait 30s')
   warn([`this may be incomplete: ${sanitize(doubts.join('; '))}`, ...hints].join('\n  '))
 }
 
@@ -219,7 +240,9 @@ function isMissing({ state }: DeviceRow): boolean {
 
 /** @param isCertain whether this machine hears the network, and all nodes in it have answered. */
 function lineOfMissing({ name }: DeviceRow, nodes: readonly Row[], isCertain: boolean): string[] {
-  const advice = isCertain ? `. If it is gone for good: lyre revoke ${name}` : ''
+  const advice = isCertain
+    ? `. For a new SD card or machine: lyre pair --as ${name} --replace. If it is gone for good: lyre revoke ${name}`
+    : ''
   const names = nodes.length === 0 ? '' : ` (${nodes.map((row) => row.name).join(', ')})`
   const text = `missing: no node of this device is here${names}${advice}`
   return ['-', sanitize(name, NAME_LENGTH_MAX), '-', '-', '-', sanitize(text)]

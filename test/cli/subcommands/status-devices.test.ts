@@ -50,7 +50,10 @@ t.test('status names a listed device without a node, unless it may be away', asy
   )
   t.match(await on('reader')('status'), { code: 0, text: /^NODE +DEVICE +LYRE +UP.*\nlock +door / })
   network.admit('shed', { roles: ['sensor'] })
-  t.match(await command('status'), { code: 1, text: /\n- +shed +- +- +- +missing: .*revoke shed$/ })
+  t.match(await command('status'), {
+    code: 1,
+    text: /\n- +shed +- +- +- +missing: .*pair --as shed --replace.*revoke shed$/,
+  })
   t.has(JSON.parse((await command('status', '--json')).text), {
     isWell: false,
     nodes: [{ name: 'lock', device: { name: 'door', roles: ['door'] } }],
