@@ -6,6 +6,7 @@ import {
   type Evidence,
   type ExitCause,
   type Finding,
+  findingsOf,
   type Lyre,
   type LyreEvent,
   type OverrunEvent,
@@ -272,7 +273,12 @@ export function formatAge(ms: number): string {
 
 /** Possible reasons why a node has no peers, each with its remedy. The likeliest comes first. */
 export function hintsOf(evidence: Evidence): string[] {
-  return causesOf(evidence).flatMap((cause) => [sanitize(cause.seen), remedyOf(cause)])
+  // A firewall that drops beacons explains nothing once the node has found other machines.
+  const codes = findingsOf(evidence).map(({ code }) => code)
+  const hasFoundOthers = codes.includes('peers-there') && !codes.includes('only-local-peers')
+  return causesOf(evidence)
+    .filter(({ code }) => !hasFoundOthers || code !== 'own-beacons-missing')
+    .flatMap((cause) => [sanitize(cause.seen), remedyOf(cause)])
 }
 
 /** Formats a warning with its causes and their remedies. The likeliest cause is not repeated, because the warning's text names it. */

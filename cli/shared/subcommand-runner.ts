@@ -131,7 +131,7 @@ export async function visit(
       return act({
         ...context,
         lyre,
-        printError: (why, hints = hintsOf(lyre.diagnostics()), fields = {}) =>
+        printError: (why, hints = defaultHints(lyre), fields = {}) =>
           context.printError(why, hints, fields),
         find: (options) => find(lyre, { ...options, network, signal: context.signal }),
         search: (options) => search(lyre, { ...options, network, signal: context.signal }),
@@ -150,6 +150,14 @@ export async function visit(
   } finally {
     await lyre.stop()
   }
+}
+
+/**
+ * Advice about the network fits only if a node was not found. So an error gets it only if there is
+ * no peer at all, or if it is about a search and passes hintsOfSearch().
+ */
+function defaultHints(lyre: Lyre): string[] {
+  return lyre.peers().length === 0 ? hintsOf(lyre.diagnostics()) : []
 }
 
 /**

@@ -15,7 +15,7 @@ import {
   withNetwork,
   withWait,
 } from '../shared/flags.ts'
-import { peersMatching, withPeer } from '../shared/peer-flags.ts'
+import { hintsOfSearch, peersMatching, withPeer } from '../shared/peer-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
 import { comparePeers } from '../shared/sort-order.ts'
 import { ARGUMENTS, type Subcommand, withChoice } from '../shared/subcommand.ts'
@@ -169,7 +169,10 @@ async function measure(
   const peer = await findServer(visit, { to, timeoutMs: wait }).catch((error: unknown) => {
     if (!(error instanceof TimeoutError)) throw error
     const [who, where] = to === undefined ? ['anybody', 'another'] : [sanitize(to), 'that']
-    printError(`no answer from ${who}; run lyre bench --serve on ${where} machine`)
+    printError(
+      `no answer from ${who}; run lyre bench --serve on ${where} machine`,
+      hintsOfSearch(lyre),
+    )
   })
   if (peer === undefined) return 1
   print(

@@ -10,7 +10,7 @@ import type { JsonLine } from '../../json/event-lines.ts'
 import { GrowingBytes } from '../../json/growing-bytes.ts'
 import { JSON_BYTES_MAX, LINE_BYTES_MAX, parseJson } from '../../json/json-reader.ts'
 import { encodeJson, piecesOf } from '../../json/json-writer.ts'
-import { type Peer, TimeoutError, UsageError } from '../../src/index.ts'
+import { type Peer, type StatusWatch, TimeoutError, UsageError } from '../../src/index.ts'
 import {
   all,
   CallError,
@@ -22,7 +22,7 @@ import {
   use,
   watchServers,
 } from '../../src/libraries/services/index.ts'
-import { showValue } from '../shared/event-formatter.ts'
+import { hintsOf, listNames, showValue } from '../shared/event-formatter.ts'
 import {
   formatDuration,
   type NodeSettings,
@@ -249,21 +249,40 @@ async function callAll(
   lyre.on('warning', ({ code }) => {
     if (code === 'list-incomplete') warn(describeMissing({ isComplete: false, missing: [] }))
   })
+  const statuses = lyre.watchStatus()
+  const called = new Set<string>()
   const replies = methodOf(all(lyre, defineService(service), options), method)(...args)
   let code = 0
   for await (const { peer, value, error } of replies as AsyncIterable<Reply<unknown>>) {
     signal.throwIfAborted()
+    called.add(peer.name)
     if (error !== undefined) {
       reportFailure(visit, settings, error, peer)
       code = 1
     } else printResult(value, peer)
     await output.ready()
   }
+
+  const missing = missingNames(statuses).filter((name) => !called.has(name))
+  if (missing.length > 0) {
+    const who = `${listNames(missing)} ${missing.length === 1 ? 'is' : 'are'}`
+    warn(sanitize(`${who} missing, and may serve ${service}: see lyre status`))
+  }
   return code
 }
 
+/** The installed nodes that peers miss, according to the statuses that have arrived so far. */
+function missingNames(statuses: StatusWatch): string[] {
+  const list = statuses.list()
+  const names = list
+    .flatMap(({ problems }) => problems)
+    .filter(({ code, severity }) => code === 'peer-missing' && severity === 'problem')
+    .map(({ subject }) => subject)
+  return [...new Set(names)].filter((name) => !list.some(({ peer }) => peer.name === name)).sort()
+}
+
 function reportFailure(
-  { printError }: Visit,
+  { lyre, printError }: Visit,
   { json, all: isAll }: CallSettings,
   error: Error,
   peer: Pick<Peer, 'uuid' | 'name'> | undefined,
@@ -271,7 +290,7 @@ function reportFailure(
   // Use the handler's own message in JSON, because programs compare it.
   const why = json && error instanceof CallError ? error.reason : error.message
   const isUnnamed = isAll && !json && peer !== undefined && !why.includes(peer.name)
-  const hints = hasReachedPeer(error) ? [] : undefined
+  const hints = hasReachedPeer(error) ? [] : hintsOf(lyre.diagnostics())
   printError(sanitize(isUnnamed ? `${peer.name}: ${why}` : why), hints, fieldsOf(peer))
 }
 

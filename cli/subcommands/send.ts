@@ -22,8 +22,8 @@ import {
   withNetwork,
   withWait,
 } from '../shared/flags.ts'
-import { completenessOf, describeMissing } from '../shared/incomplete-results.ts'
-import { findPeer, withPeer } from '../shared/peer-flags.ts'
+import { completenessOf, describeMissing, FIREWALL_ADVICE } from '../shared/incomplete-results.ts'
+import { findPeer, hintsOfSearch, withPeer } from '../shared/peer-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
 import { comparePeers, sorted } from '../shared/sort-order.ts'
 import { type Subcommand, withChoice } from '../shared/subcommand.ts'
@@ -130,7 +130,7 @@ async function send(
 function leftOut({ printError }: Visit, { missing }: Synced, code: number): number {
   if (missing.length === 0) return code
   const names = sanitize(listNames(sorted(missing.map(({ name }) => name))))
-  printError(`the message was not sent to ${names}, which cannot be reached`)
+  printError(`the message was not sent to ${names}, which cannot be reached`, [FIREWALL_ADVICE])
   return 1
 }
 
@@ -145,7 +145,7 @@ async function recipients(
       (found) => [found],
       (error: unknown) => {
         if (!(error instanceof TimeoutError)) throw error
-        printError(error.message)
+        printError(error.message, hintsOfSearch(lyre))
         return []
       },
     )
@@ -164,7 +164,10 @@ async function recipients(
   })
   if (found === undefined) {
     if (!synced.isComplete) warn(describeMissing(synced))
-    printError(`group ${sanitize(groupName)} has ${fitting().length} of ${count} peers`)
+    printError(
+      `group ${sanitize(groupName)} has ${fitting().length} of ${count} peers`,
+      hintsOfSearch(lyre),
+    )
     return { peers: [], ...synced }
   }
   // A slow but connected member is not missing: it gets the message, and its confirmation decides the result.

@@ -4,7 +4,7 @@ import { parseData } from '../../../json/argument-parser.ts'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import { DeliveryError, type Feed, openFeed } from '../../../src/libraries/feeds/index.ts'
 import { formatDuration, parseDuration, SCAN_WAIT_MS } from '../../shared/flags.ts'
-import { findName, withPeer } from '../../shared/peer-flags.ts'
+import { findName, hintsOfSearch, withPeer } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { find, type Visit } from '../../shared/subcommand-runner.ts'
@@ -106,7 +106,10 @@ async function appendValues(
         return 1
       }
       if (!isFetched && memory) {
-        printError('no reader or keeper has fetched the entries, and --memory does not keep them')
+        printError(
+          'no reader or keeper has fetched the entries, and --memory does not keep them',
+          hintsOfSearch(lyre),
+        )
         return 1
       }
       if (!isFetched && isForbidden(lyre)) {

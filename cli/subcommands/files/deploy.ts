@@ -14,6 +14,7 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
+import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
@@ -166,7 +167,7 @@ function run(
       if (error instanceof RolloutError) report.end(error.rollout, false)
       else if (signal.aborted) report.interrupt()
       if (!(error instanceof RolloutError || error instanceof TimeoutError)) throw error
-      printError(sanitize(error.message), report.hasMachines ? [] : undefined)
+      printError(sanitize(error.message), report.hasMachines ? [] : hintsOfSearch(lyre))
       return 1
     } finally {
       cancel()

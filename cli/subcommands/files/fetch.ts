@@ -16,7 +16,7 @@ import {
   withWait,
 } from '../../shared/flags.ts'
 import { describeMissing } from '../../shared/incomplete-results.ts'
-import { findName, withPeer } from '../../shared/peer-flags.ts'
+import { findName, hintsOfSearch, withPeer } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { sortedOffers } from '../../shared/sort-order.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
@@ -254,7 +254,7 @@ function explainNoOffer(
   const flag = settings.from === undefined ? '--peer' : '--from'
   const by = from === undefined ? '' : ` by ${sanitize(from)} (${flag})`
   const why = `nothing${called} is offered to ${sanitize(group)}${by}: start lyre share there`
-  printError(`${why}, or wait longer with --wait while it reads large files`)
+  printError(`${why}, or wait longer with --wait while it reads large files`, hintsOfSearch(lyre))
 }
 
 /** The silent members that may be publishers. Others can be ignored: `lyre watch`, for example, joins every group but offers nothing. */

@@ -15,6 +15,7 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
+import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { comparePeers } from '../../shared/sort-order.ts'
 import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
@@ -115,7 +116,7 @@ function share(
       const why = shortfallOf(fleet, { missing, count })
       printError(
         isLate ? `the time is up (--wait): ${why}` : why,
-        fleet.length > 0 ? [] : undefined,
+        fleet.length > 0 ? [] : hintsOfSearch(lyre),
       )
     }
     const { leftOut } = share
