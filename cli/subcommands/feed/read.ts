@@ -162,9 +162,10 @@ function jsonOf(
 }
 
 /** Formats an entry with its full value. Nothing is truncated, because each entry is printed only once. */
-function lineOf({ writtenAt, writer, isRevoked, value }: FeedEntry): string {
+function lineOf({ writtenAt, writer, to, isRevoked, value }: FeedEntry): string {
   const isPlain = typeof value === 'string' && !/[\n\r]/.test(value)
   const shown = isPlain ? `${value}\n` : `${JSON.stringify(valueToJson(value))}\n`
-  const mark = isRevoked ? ' (revoked)' : ''
+  const recipient = to === undefined ? '' : ` to ${sanitize(to)}`
+  const mark = isRevoked ? ` (revoked)${recipient}` : ''
   return `${new Date(writtenAt).toJSON()}  ${sanitize(writer)}${mark}  ${shown}`
 }

@@ -126,10 +126,15 @@ export function visitFeeds(
   })
 }
 
-/** Whether the rules of the device list have refused an action of this node. A warning has already named the rule. */
+/** Whether the device list has refused this node or its action. A warning has already said why. */
 export function isForbidden(lyre: Lyre): boolean {
   const own = lyre.device?.name
-  return lyre.problems().some(({ code, subject }) => code === 'forbidden' && subject === own)
+  return lyre
+    .problems()
+    .some(
+      ({ code, subject }) =>
+        (code === 'device-refused' && subject === '') || (code === 'forbidden' && subject === own),
+    )
 }
 
 /** Whether an error means that another process is using the state folder. */

@@ -337,14 +337,20 @@ export class Reading {
 
   /** Whether the handler should get an entry, ignoring expiry. @param former the entries finished under the reader's former names. */
   #isDue(
-    { arrivedAt }: ReceivedDelivery,
+    { remote, arrivedAt }: ReceivedDelivery,
     batch: Batch,
     { to }: Entry,
     number: number,
     former: readonly Range[],
   ): boolean {
     if (isOlder(batch, arrivedAt, this.#seeking.startAt)) return false
-    return to === undefined ? !rangeAt(former, number) : to === this.#context.links.self.name
+    if (to === undefined) return !rangeAt(former, number)
+    const { links, authority } = this.#context
+    if (to === links.self.name) return true
+
+    // Only a peek gets the entries for others, because any other reader may carry them out.
+    const isAudit = this.#showsRevoked && this.#file === undefined
+    return isAudit && authority.revokedAuthorOf(remote.log) !== undefined
   }
 
   /** Passes a whole delivery to a bulk handler. @returns the passed entries by number, or undefined for an ordinary handler. */

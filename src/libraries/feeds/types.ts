@@ -52,6 +52,7 @@ export interface ReadOptions {
   readonly peek?: boolean | undefined
   /**
    * With `show`, the handler also gets the entries of revoked devices, marked with `isRevoked`.
+   * With `peek`, these include their entries for other readers.
    * A thief may have written them. Default: `skip`, which reports them as `withheld`.
    */
   readonly revoked?: 'show' | 'skip' | undefined

@@ -291,6 +291,7 @@ t.test('read fails if it leaves out a revoked writer, unless --revoked chooses',
   const laptop = machines.node('laptop', { state: '/state' })
   await simulation.runUntil(openFeed(laptop, 'farm', { keeper: true }))
   const door = await simulation.runUntil(openFeed(machines.node('door'), 'farm', { memory: true }))
+  await simulation.runUntil(door.append('open', { to: 'laptop' }))
   await simulation.runUntil(Promise.all([door.append(1), door.append(2), door.fetched()]))
   await simulation.runUntil(machines.node('desk', { name: 'witness' }).start())
   await simulation.runUntil(devices(laptop).revoke('door'))
@@ -306,6 +307,7 @@ t.test('read fails if it leaves out a revoked writer, unless --revoked chooses',
     errors: /2 so far.*--revoked show/,
   })
   t.match(await read('--memory --revoked show --json'), { code: 0, text: '"isRevoked":true' })
+  t.match(await read('--memory --revoked show --peek'), { text: 'door (revoked) to laptop  open' })
   t.match(await read('--memory --revoked yes'), { code: 2, errors: 'show or skip' })
 
   t.match(await read('--state /state --revoked skip'), { code: 0, text: /^$/ })
@@ -314,5 +316,24 @@ t.test('read fails if it leaves out a revoked writer, unless --revoked chooses',
     code: 0,
     lines: ['door (revoked)  1', 'door (revoked)  2'],
     errors: /^$/,
+  })
+})
+
+t.test('append fails on a revoked machine', async (t) => {
+  const { simulation, on } = simulate(t)
+  const machines = await simulatedDevices(simulation)
+  machines.admit('door')
+  const laptop = machines.node('laptop')
+  await simulation.runUntil(
+    Promise.all([laptop.start(), machines.node('door', { name: 'witness' }).start()]),
+  )
+  await simulation.run(2_000)
+  await simulation.runUntil(devices(laptop).revoke('door'))
+  const door = on('door')
+  door.createLyre = (options) =>
+    machines.node('door', { ...options, networkKey: machines.keyPathOf('door') })
+  t.match(await lyre(['feed', 'append', 'farm', '1', ...STATE], { simulation: door }), {
+    code: 1,
+    errors: /is revoked.*stored in --state/s,
   })
 })
