@@ -199,6 +199,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
       return { key: entry.key, data: this.#edits.encode(entry.key, entry.value) }
     })
     if (proposals.length === 0) return { refusals: [], unknown: [] }
+    this.#writes.checkRoom(proposals.map(({ key }) => key))
     return await this.#checks.run(proposals, limitsOf(options))
   }
 

@@ -73,6 +73,15 @@ export class Writes {
     throw this.#conflictError(keys)
   }
 
+  /** @throws MapError if the map cannot take all of these keys. */
+  checkRoom(keys: readonly string[]): void {
+    const { table, name } = this.#context
+    const added = [...new Set(keys)].filter((key) => table.get(key) === undefined)
+    if (table.excessOf(added.length, 0) === undefined) return
+    const text = `nothing was written, because the map ${name} has no room for ${added.length} more. It has at most ${LIMITS.keys}`
+    throw new MapError('full', text, added)
+  }
+
   /** Resolves when the writes so far have ended. */
   idle(): Promise<void> {
     return this.#batches.idle()

@@ -142,6 +142,17 @@ t.test('import writes nothing of a file that it would change', async (t) => {
   t.same(door.map.entries(), [])
 })
 
+t.test('import writes nothing if its new keys do not all fit', async (t) => {
+  const { run, map, door } = await simulate(t)
+  await run(door.map.set('0', 'old'))
+  const entries = Array.from({ length: 50_001 }, (_, index) => ({ key: `${index}`, value: 1 }))
+  t.match(await map('import doors -', JSON.stringify({ reply: 'get', entries })), {
+    code: 1,
+    errors: /nothing was written.*no room for 50000 more/,
+  })
+  t.match(door.map.entries(), { length: 1, 0: { value: 'old' } })
+})
+
 t.test('import fails if it leaves out a stranded key, and writes the others', async (t) => {
   const { map, door } = await simulate(t)
   const file = {
