@@ -127,6 +127,14 @@ export class Harmony {
     for (const peer of this.#core.peers.values()) if (isForeign(peer)) askRead(this.#core, peer)
   }
 
+  /** @returns a function that says whether Lyre peers have all messages so far (harmony.md 6.7). */
+  watchDelivery(): () => boolean {
+    const watches = [...this.#core.peers.values()]
+      .filter((peer) => peer.resumable)
+      .map((peer) => ({ peer, isDelivered: peer.mailbox.watchDelivery() }))
+    return () => watches.every(({ peer, isDelivered }) => !peer.present || isDelivered())
+  }
+
   /** Whether stop() has to wait: an answer to askForeign() is outstanding, or messages are queued for a disconnected Lyre node. */
   get awaited(): boolean {
     for (const peer of this.#core.peers.values()) {

@@ -201,6 +201,12 @@ export class Mailbox {
     return this.#writtenContents - this.#known.contents
   }
 
+  /** @returns a function that says whether the application's messages so far are read or lost. */
+  watchDelivery(): () => boolean {
+    const goal = this.contentCount
+    return () => this.#known.contents >= Math.min(goal, this.contentCount)
+  }
+
   /** Whether the peer has confirmed everything that was written. */
   get settled(): boolean {
     return this.#hello === undefined && this.#writtenMessages === this.#known.messages

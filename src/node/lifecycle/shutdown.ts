@@ -115,6 +115,7 @@ export class Shutdown {
       timeoutMs = Math.max(0, timeoutMs - (now() - beganAt))
     }
     await this.#letRead({ signal, timeoutMs })
+    if (leftMs() > LINGER_MS) await this.#letConfirm({ signal, timeoutMs: leftMs() - LINGER_MS })
     // Collectors get the last records even if a peer used up all the time.
     const logging = this.#letLog({
       signal,
@@ -177,6 +178,15 @@ export class Shutdown {
     const poll = () => (harmony.awaited ? undefined : true)
     const late = () => 'a peer did not confirm that it has read everything'
     // The goodbye follows in any case.
+    await this.#node.waiters.wait(limits, { poll, late }).catch(() => {})
+  }
+
+  /** Peers soon close the connections of a node that has said goodbye (harmony.md 6.7). */
+  async #letConfirm(limits: WaitLimits): Promise<void> {
+    const isDelivered = this.#node.harmony.watchDelivery()
+    if (isDelivered() || limits.signal?.aborted) return
+    const poll = () => isDelivered() || undefined
+    const late = () => 'a peer did not confirm the last messages'
     await this.#node.waiters.wait(limits, { poll, late }).catch(() => {})
   }
 

@@ -279,3 +279,19 @@ t.test('a node that stops says GOODBYE and keeps its groups (harmony.md 6.4)', a
   ])
   t.same(machine.greet(-1, 1), ['enter p1', 'resume -1'])
 })
+
+t.test('a stop waits for earlier messages to present Lyre peers (harmony.md 6.7)', async (t) => {
+  const machine = new Machine()
+  for (const peer of [1, 2]) {
+    machine.enterLyre(peer)
+    machine.whisper(peer, 'last')
+  }
+  machine.settle()
+  const isDelivered = machine.harmony.watchDelivery()
+  const mailbox = machine.harmony.mailbox(1)
+  mailbox.confirm(mailbox.mark())
+  machine.whisper(1, 'later')
+  t.notOk(isDelivered())
+  machine.say(-2, { type: 'goodbye' })
+  t.ok(isDelivered())
+})

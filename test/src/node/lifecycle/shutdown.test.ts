@@ -25,7 +25,7 @@ async function meet(t) {
     return stopping
   }
   await start()
-  return { ada, bob, heard, warnings, start, stop }
+  return { simulation, ada, bob, heard, warnings, start, stop }
 }
 
 const forever = () => new Promise(() => {})
@@ -79,4 +79,13 @@ t.test('the signal of stop() ends the wait, and hooks learn that', async (t) => 
 t.test('a hook has to be a function', async (t) => {
   const { ada } = await meet(t)
   t.throws(() => ada.beforeStop('flush'), { name: 'UsageError', message: /takes a function/ })
+})
+
+t.test('harmony.md 6.7: a slow link can use lingerMs, which later messages do not', async (t) => {
+  const { simulation, ada, bob, heard, stop } = await meet(t)
+  simulation.setLinks({ bandwidthBytes: 25_000 })
+  ada.whisper(bob.uuid, ['picture', new Uint8Array(200_000)])
+  bob.on('whisper', () => ada.whisper(bob.uuid, 'more'))
+  t.ok((await stop({ lingerMs: 60_000 })) < 9_000)
+  t.same([heard[0], heard.at(-1)], ['picture', 'goodbye'])
 })
