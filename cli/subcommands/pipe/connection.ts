@@ -11,6 +11,7 @@ import { unlessAborted } from '../../shared/subcommand-runner.ts'
 import { JsonOutput } from '../../terminal/json-output.ts'
 import { type BadBytes, readByteLines } from '../../terminal/line-reader.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'
+import { Recipients } from './recipients.ts'
 import { PipeSession } from './session.ts'
 
 /**
@@ -20,14 +21,15 @@ import { PipeSession } from './session.ts'
 const UNREAD_BYTES_MAX = 4_194_304
 /** At the end of input, slow peers have this long to read what is queued for them. */
 const LINGER_MS = 10_000
+const LOST = 'the last messages may not have arrived, because a peer has left or does not answer'
 
 /** The lines of a program, in batches. */
 export type Lines = AsyncGenerator<(Uint8Array | BadBytes)[], void>
 
 interface ConnectionOptions extends Pick<ProcessIo, 'output' | 'errors' | 'signal'> {
   /** Sees each event and reply. */
-  readonly onLine?: (line: JsonLine) => void
-  /** Called when commands have waited for seconds, because the program reads no replies. */
+  readonly onLine?: (line: JsonLine, isDropped: boolean) => void
+  /** Called when replies begin to be dropped. Without it, commands wait until they are read. */
   readonly onStall?: () => void
 }
 
@@ -41,12 +43,16 @@ export class PipeConnection {
   /** Aborted by the signal of the options, or when the output breaks. */
   readonly #leaving = new AbortController()
   readonly #eventsWritten: Promise<void>
+  readonly #recipients: Recipients
+  /** Undefined unless replies are being dropped. */
+  #droppedCount: number | undefined
 
   /** @param events has to be opened before the node starts, so that it misses none. */
   constructor(lyre: Lyre, events: ReturnType<Lyre['events']>, options: ConnectionOptions) {
     const { output, errors, signal, onLine } = options
     this.#lyre = lyre
     this.#options = options
+    this.#recipients = new Recipients(lyre)
 
     const leave = (): void => this.#leaving.abort()
     this.#output = new JsonOutput(output, leave, errors)
@@ -57,7 +63,13 @@ export class PipeConnection {
     const start = { event: 'start', time: Date.now(), ...identityOf(lyre), endpoint, headers }
     this.#output.writeLine(start)
     const write: ProgramOutput['write'] = (line, limit) => {
-      onLine?.(line)
+      this.#recipients.handleLine(line)
+      if (this.#droppedCount !== undefined && limit === this.#replies) {
+        this.#droppedCount++
+        onLine?.(line, true)
+        return
+      }
+      onLine?.(line, false)
       corkUntilNextTick(output)
       this.#output.writeLine(line, limit)
     }
@@ -87,15 +99,23 @@ export class PipeConnection {
     await unlessAborted(this.#session.finish(), this.#leaving.signal)
   }
 
-  /** Stops the node with a goodbye, and writes the last lines. */
-  async close(): Promise<void> {
-    const { signal } = this.#options
+  /**
+   * Stops the node with a goodbye, and writes the last lines.
+   * @returns false if it has reported that the last messages may be lost.
+   */
+  async close(): Promise<boolean> {
+    const { signal, errors } = this.#options
     const stopped = this.#session.stop()
     // The last replies of calls come before the `stop` event, unless too many are already unread.
     if (!this.#replies.isFull) await stopped
-    await this.#lyre.stop(this.#leaving.signal.aborted ? {} : { lingerMs: LINGER_MS, signal })
+
+    const outcome = await this.#recipients.wait(this.#leaving.signal)
+    if (outcome === 'lost') errors.write(`lyre: ${LOST}\n`)
+
+    await this.#lyre.stop(outcome !== 'confirmed' ? {} : { lingerMs: LINGER_MS, signal })
     await this.#eventsWritten
     await this.#output.ready()
+    return outcome !== 'lost'
   }
 
   async #executeAll(lines: Lines): Promise<boolean> {
@@ -110,7 +130,7 @@ export class PipeConnection {
           const end = outcome instanceof Promise ? await unlessAborted(outcome, signal) : outcome
           if (end === 'stop') return true
         } else this.#session.handleBadLine(line.bytes, new UsageError(line.message))
-        const ready = this.#replies.ready()
+        const ready = this.#droppedCount === undefined ? this.#replies.ready() : undefined
         if (ready !== undefined) await this.#waitForReader(ready)
         if (signal.aborted) return true
       }
@@ -120,11 +140,22 @@ export class PipeConnection {
     }
   }
 
+  /** With `onStall`, the wait is limited, and replies are then dropped until the program reads. */
   async #waitForReader(ready: Promise<void>): Promise<void> {
     const { onStall } = this.#options
-    const cancel = onStall && this.#lyre.clock.schedule(STALL_MS, onStall)
-    await unlessAborted(ready, this.#leaving.signal)
+    const stall = new AbortController()
+    const cancel = onStall && this.#lyre.clock.schedule(STALL_MS, () => stall.abort())
+    await unlessAborted(unlessAborted(ready, stall.signal), this.#leaving.signal)
     cancel?.()
+    if (!stall.signal.aborted) return
+
+    onStall?.()
+    this.#droppedCount = 0
+    void ready.then(() => {
+      const count = this.#droppedCount
+      this.#droppedCount = undefined
+      if (count) this.#output.writeLine({ event: 'overrun', time: Date.now(), count })
+    })
   }
 }
 

@@ -66,6 +66,7 @@ stops. With --state, it keeps its maps on the disk.
 A program after -- prints commands, and reads events from its standard input.
 Its other lines go to standard error. lyre pipe passes on its exit code. If it
 fails, the node leaves without a goodbye, so lyre status reports a crash.
+If it leaves the reply of a failed command unread, the exit code 0 becomes 1.
 
 Examples:
   lyre pipe --name camera -- python3 camera.py
@@ -90,7 +91,7 @@ function checkSeparator({ args: command, parent }: Subcommand): void {
   }
 }
 
-/** @returns the exit code of `command`. Without one: 0, or 1 if the output is no longer read. */
+/** @returns the exit code of `command`. Without one: 0, or 1 if output or messages were lost. */
 async function pipe(
   settings: PipeSettings,
   io: ProcessIo,
@@ -112,13 +113,14 @@ async function pipe(
   const events = lyre.events()
   await lyre.start()
   const connection = new PipeConnection(lyre, events, io)
+  let isDelivered: boolean
   try {
     await connection.execute(connection.linesOf(input))
     await connection.finish()
   } finally {
     // Stop the node even if the input cannot be read.
-    await connection.close()
+    isDelivered = await connection.close()
     input.destroy()
   }
-  return connection.isBroken ? 1 : 0
+  return connection.isBroken || !isDelivered ? 1 : 0
 }

@@ -2,10 +2,11 @@
 // because the program's output goes to the node, and the program may ignore the node's events.
 
 import type { Writable } from 'node:stream'
-import type { JsonLine } from '../../../json/event-lines.ts'
+import { formatLine, type JsonLine } from '../../../json/event-lines.ts'
 import { asBuffer } from '../../../json/json-reader.ts'
 import { uncoloured } from '../../../json/strip-ansi.ts'
 import { hideSecrets } from '../../../src/index.ts'
+import { Recent } from '../../shared/bounded-cache.ts'
 import { OWN_WARNINGS } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { Output } from '../../terminal/output.ts'
@@ -14,9 +15,16 @@ import type { Lines } from './connection.ts'
 /** The quote tells a command from a dictionary that Python has printed. */
 const COMMAND_START = /^\s*\{\s*"/
 const START_BYTES = 256
+/** The same failure is shown once in this time, because a program may repeat a command for ever. */
+const QUIET_MS = 60_000
+const QUIET_FAILURES_MAX = 64
 
 export class ProgramLog {
   readonly #output: Output
+  readonly #quietUntil = new Recent<string, number>(QUIET_FAILURES_MAX)
+  /** A program that has read this line has also read those of all earlier failures. */
+  #lastFailure: string | undefined
+  #hasUnreadFailure = false
   #hasExplained = false
 
   constructor(errors: Writable) {
@@ -27,10 +35,28 @@ export class ProgramLog {
     this.#output.write(`lyre: ${sanitize(hideSecrets(text))}\n`)
   }
 
-  /** Shows an event if it is about a wrong command, or about a fault of the node itself. */
-  handleEvent({ event, code, text, message, line }: JsonLine): void {
-    if (event === 'error') this.warn(line === undefined ? `${message}` : `${message}: ${line}`)
-    else if (event === 'warning' && OWN_WARNINGS.includes(`${code}`)) this.warn(`${text}`)
+  /** Whether a command has failed, and the program cannot know it. */
+  get hasUnreadFailure(): boolean {
+    return this.#hasUnreadFailure
+  }
+
+  /** Shows a line if it is about a failed command, or about a fault of the node itself. */
+  handleLine(line: JsonLine, isDropped: boolean): void {
+    const { event, code, text } = line
+    if (event === 'warning' && OWN_WARNINGS.includes(`${code}`)) this.warn(`${text}`)
+    const failure = failureOf(line)
+    if (failure === undefined) return
+    this.#lastFailure = formatLine(line)
+    this.#hasUnreadFailure ||= isDropped
+
+    const now = performance.now()
+    if (now < (this.#quietUntil.get(failure) ?? 0)) return
+    this.#quietUntil.set(failure, now + QUIET_MS)
+    this.warn(failure)
+  }
+
+  handleUnread(bytes: Buffer): void {
+    this.#hasUnreadFailure ||= this.#lastFailure !== undefined && bytes.includes(this.#lastFailure)
   }
 
   /** Yields the commands among the lines, and shows the others. */
@@ -55,4 +81,21 @@ export class ProgramLog {
       'lines like this are only shown; a command is JSON on a line of its own, such as {"join":"CHAT"}',
     )
   }
+}
+
+/** A shout to an empty group is no failure, nor is a call that the program has cancelled. */
+function failureOf({
+  event,
+  message,
+  line,
+  reply,
+  error,
+  to,
+  count,
+}: JsonLine): string | undefined {
+  if (event === 'error') return line === undefined ? `${message}` : `${message}: ${line}`
+  if (reply === 'whisper' && count === 0) return `whisper failed: ${to} is not here`
+  if (reply === undefined || error === undefined) return undefined
+  const { code, message: reason } = error as JsonLine
+  return code === 'cancelled' ? undefined : `${reply} failed: ${reason}`
 }

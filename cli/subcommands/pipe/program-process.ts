@@ -4,7 +4,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:os'
-import { type Readable, Writable } from 'node:stream'
+import type { Readable, Writable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { startGuard } from '../../shared/processes/orphan-guard.ts'
@@ -16,6 +16,7 @@ import {
   SIGNALLED,
 } from '../../shared/processes/process-tree.ts'
 import { unlessAborted } from '../../shared/subcommand-runner.ts'
+import { createSocketPair, inputOf, readRest } from './program-input.ts'
 
 /** On a pipe, Python would hold back its output, and use the encoding of the system. */
 const DEFAULT_VARIABLES = { PYTHONUNBUFFERED: '1', PYTHONIOENCODING: 'utf-8' }
@@ -33,6 +34,8 @@ export interface ProgramProcess {
 
 interface ProgramOptions extends Pick<ProcessIo, 'variables' | 'signal' | 'file'> {
   warn(text: string): void
+  /** Gets the input that the program has ended without reading. */
+  onUnread(bytes: Buffer): void
 }
 
 /** Runs a program until it exits or the signal is aborted. @throws the error of spawn(). */
@@ -40,18 +43,23 @@ export async function startProgram(
   [program = '', ...args]: readonly string[],
   options: ProgramOptions,
 ): Promise<ProgramProcess> {
+  const pair = await createSocketPair()
   const mark = createMarker()
   const guard = startGuard(options.file, mark)
   const child = spawn(program, args, {
     env: { ...DEFAULT_VARIABLES, ...options.variables, [mark]: '1' },
     detached: HAS_GROUPS,
-    stdio: ['pipe', 'pipe', 'inherit'],
+    stdio: [pair?.reader ?? 'pipe', 'pipe', 'inherit'],
   })
   if (child.pid === undefined) throw (await once(child, 'error'))[0]
   guard.watch(child.pid)
 
-  const ended = supervise(child, new ProcessTree(child.pid, mark), options).finally(guard.release)
-  return { input: ignoringErrors(child.stdin), output: child.stdout, ended }
+  const ended = supervise(child, new ProcessTree(child.pid, mark), options).finally(async () => {
+    guard.release()
+    if (pair !== undefined) options.onUnread(await readRest(pair))
+  })
+  const input = inputOf(pair?.writer ?? (child.stdin as Writable), options.onUnread)
+  return { input, output: child.stdout as Readable, ended }
 }
 
 async function supervise(
@@ -84,18 +92,4 @@ async function supervise(
 
 function exitCodeOf(name: NodeJS.Signals): number {
   return SIGNALLED + constants.signals[name]
-}
-
-/** A program may close its input or exit while its commands are still being executed. */
-function ignoringErrors(stream: Writable): Writable {
-  stream.on('error', () => {})
-  return new Writable({
-    writev(chunks, done): void {
-      stream.write(Buffer.concat(chunks.map(({ chunk }) => chunk)), () => done())
-    },
-    final(done): void {
-      stream.end()
-      done()
-    },
-  })
 }

@@ -36,17 +36,20 @@ export async function runProgram(
     throw error
   }
 
-  const program = await startProgram(command, { ...io, warn: (text) => log.warn(text) }).catch(
-    ({ code }: NodeJS.ErrnoException) =>
-      crash(`${name} cannot be run (${code}): check its path and its interpreter`, EXIT_USAGE),
+  const program = await startProgram(command, {
+    ...io,
+    warn: (text) => log.warn(text),
+    onUnread: (bytes) => log.handleUnread(bytes),
+  }).catch(({ code }: NodeJS.ErrnoException) =>
+    crash(`${name} cannot be run (${code}): check its path and its interpreter`, EXIT_USAGE),
   )
   const deadline = deadlineOf(program, signal)
   const connection = new PipeConnection(lyre, events, {
     output: program.input,
     errors,
     signal: deadline,
-    onLine: (line) => log.handleEvent(line),
-    onStall: () => log.warn(`commands wait until ${name} reads the replies on its standard input`),
+    onLine: (line, isDropped) => log.handleLine(line, isDropped),
+    onStall: () => log.warn(`replies are dropped until ${name} reads its standard input`),
   })
   const commands = log.commandsOf(connection.linesOf(program.output, `the output of ${name}`))
   const isStopped = await connection
@@ -62,14 +65,16 @@ export async function runProgram(
 
   const rest = unlessAborted(discard(commands), deadline)
   await connection.finish()
-  await connection.close()
-  program.input.end()
+  const isDelivered = await connection.close()
+  const written = new Promise((resolve) => program.input.end(resolve))
   await rest
   program.output.destroy()
 
   // A program that ends by the forwarded signal has done what it was asked to do.
   const code = await program.ended
-  return code === signal.reason ? 0 : code
+  if (code !== 0 || signal.aborted) return code === signal.reason ? 0 : code
+  await written
+  return isDelivered && !log.hasUnreadFailure ? 0 : 1
 }
 
 /** Aborts soon after the program has ended, if it has failed or `signal` is aborted. */

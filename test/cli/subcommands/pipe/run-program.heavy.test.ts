@@ -76,9 +76,22 @@ t.test('a killed pipe takes its program with it', NEEDS_SIGNALS, async (t) => {
 t.test('prints and wrong commands are shown on standard error', NEEDS_SIGNALS, async (t) => {
   const { pipe } = await runScript(t, `echo ready; echo "{'a': 1}"; echo '{"jion":"A"}'`)
   t.match(await ended(pipe), {
-    code: 0,
+    code: 1,
     errors: /^ready\n{'a': 1}\nlyre: lines like this .*\nlyre: no such command.*"jion".*\n$/,
   })
+})
+
+t.test('a failed command fails the pipe, unless the program reads it', NEEDS_SIGNALS, async (t) => {
+  const whisper = `echo '{"whisper":"nobody","content":"x"}'`
+  const run = async (script: string) => ended((await runScript(t, script)).pipe)
+  t.match(await run(`${whisper}; ${whisper}`), { code: 1, errors: /^.*nobody is not here\n$/ })
+  t.match(await run(`echo '{"call":"a.b","timeoutMs":1}'`), { code: 1, errors: 'call failed' })
+  t.match(await run(`${whisper}; grep -q nobody; say handled`), { code: 0 })
+
+  const script = `trap 'exit 0' USR1; ${whisper}; say $$; sleep 99 & wait`
+  const { pipe, said } = await runScript(t, script)
+  process.kill(Number(await said()), 'SIGUSR1')
+  t.equal(await pipe.exited, 1, 'the reply came while the program ran')
 })
 
 t.test('after a stop command, the program runs to its own end', NEEDS_SIGNALS, async (t) => {

@@ -1,0 +1,60 @@
+/** `lyre pipe` with a program that does not read, and with slow peers, in virtual time. */
+
+import { createInterface } from 'node:readline'
+import { PassThrough } from 'node:stream'
+import t, { type Test } from 'tap'
+import { PipeConnection } from '../../../../cli/subcommands/pipe/connection.ts'
+import { startNodes } from '../../../support/simulation.ts'
+
+async function start(t: Test, options = {}) {
+  const { simulation, nodes } = await startNodes(t, { name: 'pipe' }, { name: 'ada' })
+  const [lyre, ada] = nodes
+  await simulation.run(2_000)
+  const output = new PassThrough()
+  const errors = new PassThrough()
+  const { signal } = new AbortController()
+  const connection = new PipeConnection(lyre, lyre.events(), { output, errors, signal, ...options })
+  const send = (command: object, count = 1) => {
+    async function* lines() {
+      yield Array(count).fill(Buffer.from(JSON.stringify(command)))
+    }
+    return simulation.runUntil(connection.execute(lines()))
+  }
+  const close = () => simulation.runUntil(connection.close())
+  return { simulation, ada, output, errors, send, close }
+}
+
+t.test('commands go on if no reply is read, and an overrun counts the dropped ones', async (t) => {
+  let stallCount = 0
+  const { output, send } = await start(t, { onStall: () => stallCount++ })
+  await send({ shout: 'EMPTY', content: 'x' }, 10_000)
+
+  let replyCount = 0
+  for await (const line of createInterface(output)) {
+    const { event, reply, count } = JSON.parse(line)
+    if (reply !== undefined) replyCount++
+    if (event !== 'overrun') continue
+    t.equal(replyCount + count, 10_000)
+    break
+  }
+  t.equal(stallCount, 1)
+})
+
+t.test('the last message gets the time that a slow link needs', async (t) => {
+  const { simulation, ada, send, close } = await start(t)
+  const sizes: number[] = []
+  ada.on('shout', ({ content }) => sizes.push(content[0].length))
+  ada.join('X')
+  await simulation.run(100)
+  simulation.setLinks({ bandwidthBytes: 25_000 })
+  await send({ shout: 'X', content: 'x'.repeat(800_000) })
+  t.same([await close(), sizes], [true, [800_000]])
+})
+
+t.test('a last message that is not confirmed is reported', async (t) => {
+  const { simulation, ada, errors, send, close } = await start(t)
+  simulation.unplug(ada)
+  await send({ whisper: 'ada', content: 'x' })
+  t.equal(await close(), false)
+  t.match(String(errors.read()), 'may not have arrived')
+})
