@@ -15,13 +15,16 @@ interface Flag {
 
 /** Pairs of values. One of them suits each flag that repeats. */
 const PAIRS = [
+  ['CAP_NET_RAW', 'CAP_SYS_TIME'],
   ['a:1', 'b:2'],
   ['a=1', 'b=2'],
   ['exit', 'text'],
   ['a/1', 'b/2'],
 ] as const
 /** One of them suits each flag that takes a value. */
-const VALUES = '2 2048 2s 1..2 a=1 exit info n book wire refuse all show'.split(' ')
+const VALUES = '2 2048 2s 1..2 a=1 exit info n book wire refuse all show CAP_NET_RAW 8m 1G'.split(
+  ' ',
+)
 /** These take a list also on the command line. */
 const LISTS = [
   '--optional',
@@ -33,6 +36,7 @@ const LISTS = [
   '--expect',
   '--confirm',
   '--voters',
+  '--capability',
 ]
 
 async function subcommandAt(path: readonly string[], variables = {}): Promise<Subcommand> {
@@ -101,7 +105,8 @@ t.test('the variable of each flag that repeats is a list', async (t) => {
 
 t.test('a flag that takes one value for each use is not split', async (t) => {
   for (const flag of FLAGS.filter(({ repeats }) => repeats)) {
-    const { length = 1 } = (await typed(flag, 'a=1, b=2')) ?? {}
+    const text = flag.option.long === '--capability' ? 'CAP_NET_RAW, CAP_SYS_TIME' : 'a=1, b=2'
+    const { length = 1 } = (await typed(flag, text)) ?? {}
     // In `lyre log`, --node is another name of --peer.
     const isList = LISTS.includes(flag.option.long) && flag.variable !== 'LYRE_LOG_NODE'
     t.equal(length, isList ? 2 : 1, flag.variable)
