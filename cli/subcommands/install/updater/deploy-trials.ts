@@ -1,6 +1,7 @@
 // The trial and the check with which the installed updater tests a deployed version.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { parseEnv } from 'node:util'
 import type { Trial } from '../../../../src/libraries/files/index.ts'
 import { lastLinesOf } from '../../files/output-tail.ts'
 import { type KeptNodes, readKeptNodes } from '../health/kept-nodes.ts'
@@ -8,6 +9,7 @@ import { ProgramError, StartTrial } from '../health/start-trial.ts'
 import { APPS } from '../machine/machine.ts'
 import { variablesOf } from '../machine/runtime-folder.ts'
 import { unitOf } from '../machine/systemd-units.ts'
+import type { Variable } from '../settings.ts'
 import type { InstalledApp } from './installed-app.ts'
 
 /** A shutdown stops the programs and the updater within this time, and is no failed trial. */
@@ -98,8 +100,19 @@ export class DeployTrials {
   /** All peers can read why a version has failed, and errors often quote their input. */
   #hideVariables(output: string): string {
     const { machine, app, settings } = this.#installed
-    return variablesOf(machine, app, settings)
+    return [...variablesOf(machine, app, settings), ...this.#readEnvFile()]
       .filter(([, value]) => value.length >= SECRET_LENGTH_MIN)
       .reduce((text, [name, value]) => text.replaceAll(value, () => `$${name}`), output)
+  }
+
+  #readEnvFile(): Variable[] {
+    const { machine, app } = this.#installed
+    try {
+      const values = parseEnv(machine.read(`${APPS}/${app}/.env`) ?? '')
+      return Object.entries(values).map(([name, value = '']) => [name, value])
+    } catch {
+      // A virtual environment of Python is a folder with this name.
+      return []
+    }
   }
 }

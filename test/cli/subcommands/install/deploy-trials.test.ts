@@ -99,6 +99,12 @@ t.test('a failure has the last lines, without the values of variables', NEEDS_PR
   t.match(await deploy(pi, { crashesAt: 1, output }), '"$LIMITS" is not JSON | at /app/a.js:1')
 })
 
+t.test('a failure hides the values of the .env too', NEEDS_PROC, async (t) => {
+  const pi = createPi(t, {})
+  pi.put('/opt/lyre/app/.env', 'TOKEN="open sesame"\r\n')
+  t.match(await deploy(pi, { crashesAt: 1, output: 'open sesame is wrong\n' }), '$TOKEN is wrong')
+})
+
 t.test('an install needs the node too, but its undo only a former one', NEEDS_PROC, async (t) => {
   const install = async (isExempt: boolean, kept?: Map<string, number>): Promise<void> => {
     const pi = createPi(t, { nodeAt: 0 })
