@@ -1,12 +1,11 @@
 // Finds the `.env` files that a machine would lose with its active version.
 
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { innerName, isEnvFile, isInPackages } from '../../../../protocol/updates/project-files.ts'
+import { dirname, join, relative } from 'node:path'
 import { APPS, type Machine } from './machine.ts'
 
 /**
- * The `.env` files that are still as the active version has brought them, relative to the
+ * The `.env*` files that are still as the active version has brought them, relative to the
  * application's folder. An installation keeps all others.
  */
 export function shippedEnvFiles(machine: Machine, app: string): string[] {
@@ -19,8 +18,8 @@ export function shippedEnvFiles(machine: Machine, app: string): string[] {
   const find = (folder: string): string[] =>
     readdirSync(join(originals, folder), { withFileTypes: true }).flatMap((entry) => {
       const name = `${folder}/${entry.name}`
-      if (entry.isDirectory()) return isInPackages(name) ? [] : find(name)
-      return entry.isFile() && isEnvFile(name) ? name : []
+      if (entry.isDirectory()) return entry.name === 'node_modules' ? [] : find(name)
+      return entry.isFile() && entry.name.startsWith('.env') ? name : []
     })
   const isUnchanged = (name: string): boolean => {
     const path = join(active, name)
@@ -28,5 +27,7 @@ export function shippedEnvFiles(machine: Machine, app: string): string[] {
     if (!existsSync(path) || realpathSync(path) !== path || !statSync(path).isFile()) return false
     return readFileSync(path).equals(readFileSync(join(originals, name)))
   }
-  return find(app).filter(isUnchanged).map(innerName)
+  return find(app)
+    .filter(isUnchanged)
+    .map((name) => relative(app, name))
 }

@@ -47,7 +47,7 @@ export async function reviewFolder(
   const excluded = new ExcludedPaths(exclude)
   const removed = envFiles
     .map((name) => `${store.nameOf(folder)}/${name}`)
-    .filter((name) => !own.has(name) && !excluded.has(name, false))
+    .filter((name) => isEnvFile(name) && !own.has(name) && !excluded.has(name, false))
   return {
     exclude,
     patternWarnings: await patternWarningsOf(store, tree, own, { folder, signal }),

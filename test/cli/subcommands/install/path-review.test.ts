@@ -33,7 +33,7 @@ t.test('a machine names each .env that is as its version brought it', NEEDS_LINK
   await installVersion(join(root, 'app'), { to: machine.at(APPS), group: 'G' })
   for (const name of ['.env', '.env.own'])
     fs.writeFileSync(machine.at(`${APPS}/app/${name}`), 'A=1')
-  t.same(shippedEnvFiles(machine, 'app'), ['web/.env.local'])
+  t.same(shippedEnvFiles(machine, 'app'), ['.env.example', 'web/.env.local'])
 })
 
 t.test('other users cannot enter the staging folder', NEEDS_MODES, async (t) => {

@@ -29,7 +29,7 @@ t.test('a review makes patterns portable, and names those that leave out nothing
 
 t.test('a review warns of a .env that is neither shipped again nor excluded', async (t) => {
   const folder = join(t.testdir({ app: { main: '' } }), 'app')
-  const envFiles = ['.env']
+  const envFiles = ['.env.example', '.env']
   t.match((await reviewVersion(folder, { envFiles })).warnings, [/removes app\/.env/])
   t.same((await reviewVersion(folder, { envFiles, exclude: envFiles })).warnings, [])
 })
