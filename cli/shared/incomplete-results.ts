@@ -7,7 +7,7 @@ import { comparePeers } from './sort-order.ts'
 
 /** Why this node has no connection to a node that its peers know, and what to do. */
 export const FIREWALL_ADVICE =
-  'there is no connection; if the other machine is on, firewalls probably block both directions. lyre doctor shows how to open this one'
+  'there is no connection, so check the power of the other machine. If it is on, firewalls probably block both directions. lyre doctor shows how to open this one'
 
 /** The fields of a JSON reply that say whether it is complete. */
 export interface Completeness {
