@@ -100,6 +100,18 @@ export class PipeConnection {
   }
 
   /**
+   * Waits until the program's calls have ended and its messages have arrived. Unlike finish(), it
+   * withdraws no service, so that callers see a crash.
+   * @returns false at the signal, or if messages are lost.
+   */
+  async flush(): Promise<boolean> {
+    const { signal } = this.#leaving
+    await unlessAborted(this.#session.callsEnded(), signal)
+    const outcome = await this.#recipients.wait(signal)
+    return outcome !== 'lost' && !signal.aborted
+  }
+
+  /**
    * Stops the node with a goodbye, and writes the last lines.
    * @returns false if it has reported that the last messages may be lost.
    */

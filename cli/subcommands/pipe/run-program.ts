@@ -4,13 +4,16 @@ import type { Writable } from 'node:stream'
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
 import type { Lyre } from '../../../src/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
+import { SIGNALLED } from '../../shared/processes/process-tree.ts'
 import { unlessAborted } from '../../shared/subcommand-runner.ts'
 import { type Lines, PipeConnection } from './connection.ts'
 import { ProgramLog } from './program-log.ts'
 import { type ProgramProcess, startProgram } from './program-process.ts'
 
-/** How long the last commands of a program may take after a failure or a signal. */
-const LAST_COMMANDS_MS = 500
+/** How long the last commands of a program may take after a signal to it or to the pipe. */
+const AFTER_SIGNAL_MS = 500
+/** A script may wait for its peers, send an alarm and exit with 1, so its commands get longer. */
+const AFTER_FAILURE_MS = 10_000
 const FLUSH_MS = 1_000
 const EXIT_USAGE = 2
 
@@ -59,8 +62,10 @@ export async function runProgram(
   // After a stop command, the program may wait for the end of its input.
   if (!isStopped || deadline.aborted) {
     const code = await program.ended
-    if (code !== 0 && !signal.aborted)
+    if (code !== 0 && !signal.aborted) {
+      if (!(await connection.flush())) log.warn(`the last commands of ${name} may not be done`)
       return crash(`${name} has failed with exit code ${code}`, code)
+    }
   }
 
   const rest = unlessAborted(discard(commands), deadline)
@@ -77,13 +82,14 @@ export async function runProgram(
   return isDelivered && !log.hasUnreadFailure ? 0 : 1
 }
 
-/** Aborts soon after the program has ended, if it has failed or `signal` is aborted. */
+/** Aborts some time after the program has ended, if it has failed or `signal` is aborted. */
 function deadlineOf({ ended }: ProgramProcess, signal: AbortSignal): AbortSignal {
   const deadline = new AbortController()
-  const abortSoon = (): void => void setTimeout(() => deadline.abort(), LAST_COMMANDS_MS).unref()
+  const abortAfter = (ms: number): void => void setTimeout(() => deadline.abort(), ms).unref()
   void ended.then((code) => {
-    if (code !== 0 || signal.aborted) abortSoon()
-    else signal.addEventListener('abort', abortSoon)
+    signal.addEventListener('abort', () => abortAfter(AFTER_SIGNAL_MS))
+    if (code > SIGNALLED || signal.aborted) abortAfter(AFTER_SIGNAL_MS)
+    else if (code !== 0) abortAfter(AFTER_FAILURE_MS)
   })
   return deadline.signal
 }

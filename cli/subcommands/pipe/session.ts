@@ -86,6 +86,11 @@ export class PipeSession {
     await Promise.all([this.#incoming.close(), this.#outgoing.ended()])
   }
 
+  /** Resolves when each outgoing call has its last reply. */
+  async callsEnded(): Promise<void> {
+    await this.#outgoing.ended()
+  }
+
   /** Fails the program's outgoing calls. Resolves when each has its last reply. */
   async stop(): Promise<void> {
     this.#unwatch?.()

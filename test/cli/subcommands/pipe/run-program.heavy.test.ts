@@ -46,8 +46,19 @@ t.test('a program that succeeds says goodbye, and leaves no process', NEEDS_SIGN
 t.test('a killed program is a crash, even while a command waits', NEEDS_SIGNALS, async (t) => {
   const script = `say last; echo '{"waitForPeers":9}'; kill -KILL $$`
   const { pipe, witness, said } = await runScript(t, script, startCommand)
-  t.match(await ended(pipe), { code: 137, errors: 'sh has failed with exit code 137' })
+  t.match(await ended(pipe), {
+    code: 137,
+    errors: /last commands.*\n.*sh has failed with exit code 137/,
+  })
   t.equal(await said(), 'last')
+  t.match(await witness.next('exit'), { cause: 'link' })
+})
+
+t.test('a script that exits with 1 still sends what follows a wait', NEEDS_SIGNALS, async (t) => {
+  const script = `echo '{"waitForPeers":9,"timeoutMs":700}'; say alarm; exit 1`
+  const { pipe, witness, said } = await runScript(t, script, startCommand)
+  t.notMatch((await ended(pipe)).errors, 'last commands')
+  t.equal(await said(), 'alarm')
   t.match(await witness.next('exit'), { cause: 'link' })
 })
 
