@@ -18,6 +18,7 @@ import { claimPosition } from './position-owner.ts'
 import {
   type FeedSettings,
   feedOptions,
+  isRefused,
   KEEPER_FLAG,
   parseWait,
   visitFeeds,
@@ -63,7 +64,7 @@ same --state goes on behind the last line that was written. After a crash, some
 lines may come again: --json has an id by which you recognise them.
 
 Without --revoked, it skips the entries of revoked devices, and exits with 1 if
-there were any.
+there were any. It also exits with 1 if this machine is revoked.
 
 Examples:
   lyre feed read farm --state logger
@@ -130,6 +131,7 @@ function read(settings: ReadSettings, io: ProcessIo, name: string): Promise<numb
     } finally {
       await feed.close()
     }
+    if (isRefused(lyre) && lyre.peers().length === 0 && !signal.aborted) return 1
     if (hasWithheld && revoked === undefined) return 1
     return count === 0 && owner !== undefined ? 1 : 0
   })

@@ -129,12 +129,15 @@ export function visitFeeds(
 /** Whether the device list has refused this node or its action. A warning has already said why. */
 export function isForbidden(lyre: Lyre): boolean {
   const own = lyre.device?.name
-  return lyre
-    .problems()
-    .some(
-      ({ code, subject }) =>
-        (code === 'device-refused' && subject === '') || (code === 'forbidden' && subject === own),
-    )
+  return (
+    isRefused(lyre) ||
+    lyre.problems().some(({ code, subject }) => code === 'forbidden' && subject === own)
+  )
+}
+
+/** Whether devices refuse this machine, for example because it is revoked. */
+export function isRefused(lyre: Lyre): boolean {
+  return lyre.problems().some(({ code, subject }) => code === 'device-refused' && subject === '')
 }
 
 /** Whether an error means that another process is using the state folder. */

@@ -83,8 +83,10 @@ export class FeedConfirmations {
     const site = captureSite()
     await appends
     const appended = this.#unchecked
-    const { scope, authority } = this.#context
-    const logs = this.#ownLogs().filter(({ origin }) => !authority.isForeign(scope.lyre, origin))
+    const { authority } = this.#context
+    // Go by the key, because a revoked node has no `device`, and its own logs would look foreign.
+    const self = { device: authority.rights.holder }
+    const logs = this.#ownLogs().filter(({ origin }) => !authority.isForeign(self, origin))
     const goals = logs.flatMap(({ id, origin, since, epochRanges, ranges }) => {
       const tip = tipOf(epochRanges)
       const addressed = (this.#isEnded(origin) ? [] : [...this.#addressed])

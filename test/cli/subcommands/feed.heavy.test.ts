@@ -319,7 +319,7 @@ t.test('read fails if it leaves out a revoked writer, unless --revoked chooses',
   })
 })
 
-t.test('append fails on a revoked machine', async (t) => {
+t.test('append and read fail on a revoked machine', async (t) => {
   const { simulation, on } = simulate(t)
   const machines = await simulatedDevices(simulation)
   machines.admit('door')
@@ -328,12 +328,17 @@ t.test('append fails on a revoked machine', async (t) => {
     Promise.all([laptop.start(), machines.node('door', { name: 'witness' }).start()]),
   )
   await simulation.run(2_000)
-  await simulation.runUntil(devices(laptop).revoke('door'))
   const door = on('door')
   door.createLyre = (options) =>
     machines.node('door', { ...options, networkKey: machines.keyPathOf('door') })
+  await lyre(['feed', 'append', 'farm', '0', ...STATE], { simulation: door })
+  await simulation.runUntil(devices(laptop).revoke('door'))
   t.match(await lyre(['feed', 'append', 'farm', '1', ...STATE], { simulation: door }), {
     code: 1,
     errors: /is revoked.*stored in --state/s,
+  })
+  t.match(await lyre(['feed', 'read', 'farm', '--memory', '--idle', '2s'], { simulation: door }), {
+    code: 1,
+    errors: /is revoked/,
   })
 })
