@@ -24,7 +24,10 @@ const LOOKUPS_MAX = 32
 export async function answerQuery(context: FeedContext, { origin, name }: Query): Promise<Handled> {
   const { store, peerStates } = context
   const logs = store.logs().filter((log) => log.origin === origin)
-  const acknowledged = peerStates.acks.of(origin, name).flatMap((ack) => ack.branchPositions)
+  const acknowledged = peerStates.acks
+    .of(origin, name)
+    .filter((ack) => !ack.isTransient)
+    .flatMap((ack) => ack.branchPositions)
 
   const all = [...acknowledged]
   for (const log of logs) {

@@ -14,6 +14,8 @@ import type { Member } from './peer-links.ts'
 
 /** How long a reader waits for answers before it goes on with a warning. */
 const ANSWER_MS = 20_000
+/** How long it waits for answers that can only lead to a warning. */
+const BRIEF_ANSWER_MS = 2_000
 /** Skipped entries are reported after this pause, so that one warning has the whole count. */
 const REPORT_MS = 1_000
 const ORIGINS_MAX = 16
@@ -54,18 +56,7 @@ export class Predecessors {
    */
   async progressIn({ origin, writer }: HeldLog): Promise<EarlierProgress | undefined> {
     const { links } = this.#context
-    const answers: Answers = this.#answers.get(origin) ?? new Map()
-    this.#answers.set(origin, answers)
-
-    // A node that has connected again is a new member, and is asked again.
-    const asked = new Set<Member>()
-    await this.#pulling.pause(ANSWER_MS, () => {
-      const awaited = this.#membersToAsk(origin).filter(({ uuid }) => !answers.has(uuid))
-      for (const member of awaited.filter((it) => !asked.has(it))) {
-        asked.add(member)
-        links.send(member.uuid, { type: 'query', origin, name: links.self.name })
-      }
-      if (awaited.length > 0) return false
+    const { answers, asked } = await this.#ask(origin, ANSWER_MS, (answers) => {
       if (missingIn(answers, writer).length === 0) return true
       if (this.#search === undefined) void this.#searchForNodes()
       return this.#search === 'ended'
@@ -76,6 +67,12 @@ export class Predecessors {
     if (silent.length > 0 && holders.every((it) => silent.includes(it))) return undefined
     const branchPositions = [...answers.values()].flatMap((answer) => answer.branchPositions)
     return { branchPositions, missing: missingIn(answers, writer) }
+  }
+
+  /** What the present nodes know. It waits only briefly, and does not search for others. */
+  async knownIn(origin: string): Promise<BranchPosition[]> {
+    const { answers } = await this.#ask(origin, BRIEF_ANSWER_MS, () => true)
+    return [...answers.values()].flatMap((answer) => answer.branchPositions)
   }
 
   /** The reader has skipped an entry that an earlier one has handled. */
@@ -100,6 +97,29 @@ export class Predecessors {
     this.#closing.abort()
     this.#reportTimer.close()
     this.report()
+  }
+
+  /** Waits until the present nodes have answered, and their answers are enough. */
+  async #ask(
+    origin: string,
+    timeoutMs: number,
+    isEnough: (answers: Answers) => boolean,
+  ): Promise<{ answers: Answers; asked: Set<Member> }> {
+    const { links } = this.#context
+    const answers: Answers = this.#answers.get(origin) ?? new Map()
+    this.#answers.set(origin, answers)
+
+    // A node that has connected again is a new member, and is asked again.
+    const asked = new Set<Member>()
+    await this.#pulling.pause(timeoutMs, () => {
+      const awaited = this.#membersToAsk(origin).filter(({ uuid }) => !answers.has(uuid))
+      for (const member of awaited.filter((it) => !asked.has(it))) {
+        asked.add(member)
+        links.send(member.uuid, { type: 'query', origin, name: links.self.name })
+      }
+      return awaited.length === 0 && isEnough(answers)
+    })
+    return { answers, asked }
   }
 
   #membersToAsk(origin: string): Member[] {

@@ -184,8 +184,17 @@ export class Reports {
   /** The reader takes an entry for its name without knowing whether it was delivered before. */
   handleMayRepeat(name: string, missing: readonly string[]): void {
     const nodes = missing.join(', ')
-    const text = `the reader of the feed ${this.feed} may repeat entries for ${name}, because it has no answer from ${nodes} about what was acknowledged under that name. Before you replace a reader, start its writers and keepers, with a Lyre later than 0.5.0`
-    const topic = `${this.feed} ${nodes}`
+    const text = `the reader of the feed ${this.feed} is new, and has no answer from ${nodes} about earlier readers named ${name}. If it is the first, all is well. If it replaces one, it may repeat entries: next time, start writers and keepers first, with a Lyre later than 0.5.0`
+    this.#warnOfRepeat(text, `${this.feed} ${nodes}`)
+  }
+
+  /** The reader takes an entry that was handled under its name after its position began. */
+  handleRepeat(name: string): void {
+    const text = `the reader of the feed ${this.feed} repeats entries that were already handled under the name ${name}: its state folder was restored from a backup, or a second reader has that name. A reader with an empty state folder skips such entries`
+    this.#warnOfRepeat(text, this.feed)
+  }
+
+  #warnOfRepeat(text: string, topic: string): void {
     this.#scope.emitWarning('feed-may-repeat', text, { topic, quietMs: DAY_MS })
     this.#scope.lose('feed-may-repeat', 1, () => text, { subject: this.feed, severity: 'warning' })
   }

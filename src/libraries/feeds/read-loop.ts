@@ -17,6 +17,7 @@ import {
   handledIn,
   upTo,
 } from '../../../protocol/feeds/history-comparison.ts'
+import { PositionAge } from '../../../protocol/feeds/position-age.ts'
 import { countOf, intersect, type Range, rangeAt, unite } from '../../../protocol/feeds/ranges.ts'
 import type { Position } from '../../../protocol/feeds/read-position.ts'
 import { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
@@ -59,6 +60,8 @@ export class Reading {
   readonly #position: Position
   readonly #seeking: Seeking
   readonly #predecessors: Predecessors
+  /** The age of this call of read(). Undefined with `from`, which may ask for repeats. */
+  readonly #callAge: PositionAge | undefined
   readonly #handlers: ReadingHandlers
   readonly #calls: CallStore
   readonly #idleMs: number
@@ -110,6 +113,8 @@ export class Reading {
     })
     this.#handledAt = clock.now()
     const age = this.#file?.age
+    const now = { boot: clock.bootId(), uptime: clock.uptime() }
+    this.#callAge = age && from === undefined ? new PositionAge(now) : undefined
     this.#seeking = new Seeking({ bookmark, position, age, clock }, from, () =>
       this.#file?.saveAll(),
     )
@@ -253,6 +258,7 @@ export class Reading {
     // uptime() queries the system each time, so it is called per entry only if the entry can expire.
     const offsetMs = clock.uptime() - clock.now()
     let progress: EarlierProgress | undefined
+    let known: BranchPosition[] | undefined
     for (const { epochRange, epochRanges, batches } of runsOf(delivery)) {
       const finish = this.#position.open(origin, epochRanges, epochRange)
       if (this.#transient.has(origin)) this.#position.handleTransient(origin)
@@ -267,10 +273,15 @@ export class Reading {
         }
 
         let earlier: EarlierProgress | undefined
-        if (this.#mayBeDelivered(delivery, batch, epochRanges)) {
+        let repeated: Range[] = []
+        if (this.#mayPredate(this.#file?.age, delivery, batch, epochRanges)) {
           progress ??= await this.#predecessors.progressIn(remote.log)
           if (progress === undefined) return false
           earlier = progress
+        } else if (this.#mayPredate(this.#callAge, delivery, batch, epochRanges)) {
+          // Only warn, because a restored folder looks like a clone, which must get its entries.
+          known ??= await this.#predecessors.knownIn(origin)
+          repeated = handledIn(known, epochRanges)
         }
         const delivered = earlier ? handledIn(earlier.branchPositions, epochRanges) : []
 
@@ -295,6 +306,7 @@ export class Reading {
           if (isDue && inBulk === undefined) {
             given = this.#entryOf(delivery, batch, entry, number, now - measuredAt)
             if (given?.to !== undefined) this.#predecessors.report(earlier?.missing)
+            if (given?.to !== undefined && rangeAt(repeated, number)) reports.handleRepeat(given.to)
             const result = given && this.#call(given)
             if (result !== undefined) await result
             this.#running = undefined
@@ -317,13 +329,13 @@ export class Reading {
     return true
   }
 
-  /** Whether an earlier reader of this name may have handled entries of a batch. */
-  #mayBeDelivered(
+  /** Whether a batch has entries for this name that may be older than `age`. */
+  #mayPredate(
+    age: PositionAge | undefined,
     { remote, arrivedAt, measuredAt }: ReceivedDelivery,
     batch: Batch,
     epochRanges: readonly EpochRange[],
   ): boolean {
-    const age = this.#file?.age
     const { name } = this.#context.links.self
     if (age === undefined || !batch.entries.some(({ to }) => to === name)) return false
     if (isOlder(batch, arrivedAt, this.#seeking.startAt)) return false

@@ -106,7 +106,7 @@ interface Codes {
    */
   'feed-already-delivered': Code<'status' | 'event', 'warning'>
   /**
-   * A new reader cannot find out whether its entries were delivered to its name before.
+   * A new or restored reader takes entries that may have been delivered to its name before.
    * @see docs/reference/feeds.md#replace-a-reader
    */
   'feed-may-repeat': Code<'status' | 'event', 'warning'>

@@ -65,6 +65,31 @@ t.test('a command that never reached the handler of the old card is not skipped'
   t.match(next.warnings, [{ text: /skipped 1 entry/ }])
 })
 
+t.test('a command that a reader with memory has looked at is not skipped', async (t) => {
+  const { farm, panel } = await breakCard()
+  await (await valve(farm, 'laptop', { memory: true })).stop()
+  await panel.stop()
+  await farm.open('panel')
+  t.same((await valve(farm, 'card-2')).values, [4])
+})
+
+t.test(
+  'a restored card warns that it repeats commands, and a restarted one does not',
+  async (t) => {
+    const { farm } = await breakCard()
+    const card = farm.disk('card-1')
+    const image = card.paths().map((path) => [path, card.readFile(path)] as const)
+    const restarted = await valve(farm, 'card-1')
+    t.same([restarted.values, restarted.codes()], [[4], []])
+    await restarted.stop()
+
+    for (const [path, bytes] of image) farm.disk('card-2').writeFile(path, bytes)
+    const restored = await valve(farm, 'card-2')
+    t.same([restored.values, restored.codes()], [[4], ['feed-may-repeat']])
+    t.match(restored.warnings[0].text, /restored from a backup/)
+  },
+)
+
 t.test('the first reader of a name gets its waiting commands without a warning', async (t) => {
   const farm = new Farm()
   await farm.open('barn', { keeper: true })
@@ -169,6 +194,7 @@ t.test('if no present node knows, the reader gets all commands and warns once', 
   await panel.stop()
   const next = await valve(farm, 'card-2')
   t.same([next.values, next.codes()], [[1, 2, 3, 4], ['feed-may-repeat']])
+  t.match(next.warnings[0].text, /If it is the first, all is well/)
 })
 
 t.test('an answer fits a log that has thinned the acknowledged epochs away', async (t) => {
