@@ -14,7 +14,7 @@ import { portableDataPath } from './data-paths.ts'
 import { type InstallFlags, withInstallFlags } from './flags.ts'
 import { packageOf } from './lyre-package-files.ts'
 import { createInstaller } from './machine/installer.ts'
-import { shellWord } from './machine/systemd-units.ts'
+import { typedWord } from './machine/systemd-units.ts'
 import {
   compare,
   install,
@@ -127,7 +127,7 @@ async function run(flags: InstallFlags, io: ProcessIo, given: readonly string[])
         '--group',
         group,
         ...(flags.data ?? []).flatMap((path) => ['--data', path]),
-      ].map((word) => (/^[\w./-]+$/.test(word) ? word : shellWord(word)))
+      ].map(typedWord)
       print(`Send the next version with: ${ownCommand()} deploy ${sanitize(words.join(' '))}`)
     }
     return 0

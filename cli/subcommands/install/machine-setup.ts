@@ -31,7 +31,7 @@ import { APPS, INSTALLATIONS, KEYS, NETWORK_KEY } from './machine/machine.ts'
 import { stateOf, unitOf, updatesUnitOf } from './machine/systemd-units.ts'
 import { buildOn, describeBuilds } from './native-step.ts'
 import { reviewPaths } from './path-review.ts'
-import { checkLyreTravels, inheritSettings } from './project-check.ts'
+import { checkLyreTravels, envFileWarnings, inheritSettings } from './project-check.ts'
 import {
   type Changes,
   commandOf,
@@ -171,6 +171,7 @@ async function planCode(
   // Node.js also finds a Lyre that the operator has installed above the application.
   const needsLyre = (await target.missing([`${APPS}/node_modules/lyre`])).length > 0
   if (needsLyre) checkLyreTravels(setup, entries, filesOf(settings))
+  if (findings.units.length === 0) for (const warning of envFileWarnings(setup)) warn(warning)
 
   const sizes = entries.flatMap((entry) => (entry.kind === 'file' ? entry.bytes : []))
   const size = `${pluralize(sizes.length, 'file')}, ${formatSize(sizes.reduce((sum, bytes) => sum + bytes, 0))}`
@@ -212,7 +213,7 @@ async function switchOver(
   settings: Settings,
   signature: Proof | undefined,
 ): Promise<void> {
-  const { target, flags, rollout, print, warn } = setup
+  const { target, flags, io, rollout, print, warn } = setup
   const probationMs = rollout.hasPassedProbation ? 0 : (flags.probation ?? PROBATION_MS)
   if (isRunning) {
     const duration = probationMs > 0 ? ` for ${probationMs / 1_000} s` : ''
@@ -233,6 +234,14 @@ async function switchOver(
     await verify(setup, settings.name ?? hostName, settings)
     rollout.hasPassedProbation ||= isRunning
   } catch (error) {
+    if (io.signal.aborted) {
+      const undo = isRunning
+        ? ', and restores the previous one if the programs fail their trial'
+        : ''
+      warn(
+        `interrupted, but the machine finishes the installation by itself${undo}: see the result with lyre status, or run this command again`,
+      )
+    }
     throw isRunning ? new ReinstallError((error as Error).message) : error
   }
 }

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs'
 import { reviewVersion } from '../../../src/libraries/files/index.ts'
 import type { InstallFlags } from './flags.ts'
 import type { Findings } from './machine/installer.ts'
+import { typedWord } from './machine/systemd-units.ts'
 
 interface Context {
   readonly folder: string
@@ -12,7 +13,10 @@ interface Context {
   warn(line: string): void
 }
 
-/** @returns the patterns for the machine to remember, which also hold for other computers. */
+/**
+ * @returns the patterns for the machine to remember, which also hold for other computers.
+ * @throws Error if a forgotten pattern would ship files over those of the machine.
+ */
 export async function reviewPaths(
   { folder, flags, io: { signal }, warn }: Context,
   { settings, envFiles }: Pick<Findings, 'settings' | 'envFiles'>,
@@ -24,11 +28,21 @@ export async function reviewPaths(
     if (flags.exclude === undefined) return saved
     throw new Error(`--exclude needs the folder ${folder}: build it, or run this in the project`)
   }
-  const review = await reviewVersion(folder, { exclude, envFiles, signal })
+  const isReset = exclude.includes('')
+  const formerExclude = flags.exclude && !isReset ? saved : undefined
+  const review = await reviewVersion(folder, { exclude, formerExclude, envFiles, signal })
 
   // A saved pattern may well match nothing, because a clone lacks the machine's own files.
   if (flags.exclude !== undefined) for (const warning of review.patternWarnings) warn(warning)
   const dropped = saved.filter((one) => !exclude.includes(one) && !review.exclude.includes(one))
+  if (dropped.length > 0 && review.exposed.length > 0) {
+    const lines = [
+      `nothing is installed, because --exclude replaces all earlier patterns, so ${review.exposed[0]} of this computer would replace the machine's`,
+      `To keep the earlier patterns, use: ${flagsFor([...saved, ...exclude])}`,
+      `To drop ${dropped.join(', ')}, use: --exclude= ${flagsFor(exclude)}`,
+    ]
+    throw new Error(lines.join('\n'))
+  }
   if (dropped.length > 0) {
     warn(
       `it no longer excludes ${dropped.join(', ')}, because --exclude replaces all earlier patterns`,
@@ -36,4 +50,8 @@ export async function reviewPaths(
   }
   if (!flags.settingsOnly) for (const warning of review.warnings) warn(warning)
   return review.exclude
+}
+
+function flagsFor(patterns: readonly string[]): string {
+  return [...new Set(patterns)].map((one) => `--exclude ${typedWord(one)}`).join(' ')
 }

@@ -1,9 +1,11 @@
 // Compares the project on this computer with what a machine has, before anything changes there.
 
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { VersionEntry } from '../../../src/libraries/files/index.ts'
 import { findPackageJson } from '../../shared/package-json.ts'
 import type { Findings } from './machine/installer.ts'
+import { APPS } from './machine/machine.ts'
 import type { Changes } from './settings.ts'
 
 const OWN_SCRIPT = /^(?!node_modules\/).*\.[cm]?[jt]s$(?<!\.d\.[cm]?ts)/
@@ -69,4 +71,13 @@ export function checkLyreTravels(
   const text = `${program ?? importers[0]} imports lyre, which stays behind because package.json has it only in devDependencies: move it to dependencies`
   if (program !== undefined) throw new Error(text)
   if (importers.length > 0) warn(text)
+}
+
+/** Warns if the project has a `.env` outside the folder, which therefore does not travel. */
+export function envFileWarnings({ app, folder }: Pick<Project, 'app' | 'folder'>): string[] {
+  const path = join(findPackageJson(folder)?.folder ?? folder, '.env')
+  if (!existsSync(path) || existsSync(join(folder, '.env'))) return []
+  return [
+    `${path} stays on this computer, because it is outside ${folder}: if the programs need its variables, add --env NAME=VALUE, or write ${APPS}/${app}/.env on the machine`,
+  ]
 }

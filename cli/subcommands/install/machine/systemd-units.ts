@@ -151,3 +151,8 @@ export function shellWord(text: string): string {
 function unitWord(text: string): string {
   return `"${text.replaceAll(/["\\]/g, '\\$&').replaceAll(/[%$]/g, '$&$&')}"`
 }
+
+/** A word of a command for the user to type, with quotes only if it needs them. */
+export function typedWord(word: string): string {
+  return /^[\w./-]+$/.test(word) ? word : shellWord(word)
+}

@@ -14,6 +14,8 @@ import { isAboutPackages, withPackages } from './packages.ts'
 export interface ReviewOptions extends Pick<DeployOptions, 'exclude' | 'signal'> {
   /** The `.env` files that the machine has from its active version, relative to the folder. */
   readonly envFiles?: readonly string[] | undefined
+  /** The patterns that `exclude` replaces. */
+  readonly formerExclude?: readonly string[] | undefined
 }
 
 /** The names of all options. */
@@ -21,12 +23,15 @@ export const REVIEW_OPTIONS: OptionNames<ReviewOptions> = {
   exclude: true,
   signal: true,
   envFiles: true,
+  formerExclude: true,
 }
 
 /** The result of reviewVersion(). */
 export interface VersionReview {
   /** The patterns in a form that means the same on each computer: `app\.env` becomes `/.env`. */
   readonly exclude: readonly string[]
+  /** The entries of the folder that `formerExclude` left out, and that the version ships. */
+  readonly exposed: readonly string[]
   /** About patterns that leave out nothing, or may not mean what they seem to. */
   readonly patternWarnings: readonly string[]
   /** About `.git` and `.env` files that the version ships, and `.env` files that it removes. */
@@ -39,10 +44,13 @@ export async function reviewFolder(
   folder: string,
   options: ReviewOptions,
 ): Promise<VersionReview> {
-  const { envFiles = [], signal } = options
+  const { envFiles = [], formerExclude, signal } = options
   const tree = new SourceTree(store, [folder], options.exclude)
   const own = await tree.list(signal)
   const exclude = tree.portablePatterns()
+  const former = formerExclude
+    ? await new SourceTree(store, [folder], formerExclude).list(signal)
+    : own
 
   const excluded = new ExcludedPaths(exclude)
   const removed = envFiles
@@ -50,6 +58,7 @@ export async function reviewFolder(
     .filter((name) => isEnvFile(name) && !own.has(name) && !excluded.has(name, false))
   return {
     exclude,
+    exposed: [...own.keys()].filter((name) => !former.has(name) && !isInPackages(name)).sort(),
     patternWarnings: await patternWarningsOf(store, tree, own, { folder, signal }),
     warnings: [
       ...shippingWarnings(own),

@@ -21,6 +21,12 @@ t.test('new patterns replace the saved ones, and only they have to match', async
   }
   t.same(await review(['app/.env', 'absent']), { patterns: ['/.env', 'absent'], warnings: [] })
   t.match((await review([], ['.evn'])).warnings, [/".evn" matches nothing/, /ships app\/.env/])
+  await t.rejects(
+    review(['app/.env'], ['*.log']),
+    /use: --exclude app\/.env --exclude '\*.log'\n.*use: --exclude= --exclude '\*.log'/,
+  )
+  t.same((await review(['.env'], ['', '.git'])).patterns, ['.git'], 'a reset drops any pattern')
+  t.same((await review(['.env', 'absent'], ['.env*'])).patterns, ['.env*'], 'this ships no more')
   const undone = await review(['.env'], [''])
   t.same(undone.patterns, [])
   t.match(undone.warnings, [/no longer excludes .env/, /ships app\/.env/])

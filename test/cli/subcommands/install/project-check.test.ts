@@ -2,6 +2,7 @@ import t from 'tap'
 import { findMain } from '../../../../cli/shared/app-programs.ts'
 import {
   checkLyreTravels,
+  envFileWarnings,
   inheritSettings,
 } from '../../../../cli/subcommands/install/project-check.ts'
 import { listVersion } from '../../../../src/libraries/files/index.ts'
@@ -51,4 +52,10 @@ t.test('Lyre as a development dependency stops only a program that imports it', 
   t.throws(() => checkLyreTravels(project, entries, ['door.js']), /only in devDependencies/)
   checkLyreTravels(project, entries, ['bundle.js'])
   t.match(warnings, [/^door.js imports lyre/])
+})
+
+t.test('a .env of the project is named if the folder has none', async (t) => {
+  const root = t.testdir({ 'package.json': '{ "name": "bell" }', '.env': '', dist: {} })
+  t.match(envFileWarnings({ app: 'dist', folder: `${root}/dist` }), [/\.env stays .* --env/])
+  t.same(envFileWarnings({ app: 'bell', folder: root }), [])
 })
