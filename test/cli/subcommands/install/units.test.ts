@@ -36,6 +36,11 @@ t.test('the kernel ends a program before the updater', async (t) => {
   t.match(unitsOf(INSTALLATION).get('app-updates.service'), /^OOMScoreAdjust=-/m)
 })
 
+t.test('only the programs get NODE_OPTIONS', async (t) => {
+  t.match(unitsOf(INSTALLATION).get('app-updates.service'), /^UnsetEnvironment=NODE_OPTIONS$/m)
+  t.notMatch(unitsOf(INSTALLATION).get('app@pump.service'), 'UnsetEnvironment')
+})
+
 t.test('an updater finds its installation in a unit of Lyre 0.5', async (t) => {
   const folder = '/opt/lyre/.install/shop/current'
   t.equal(installationIn(`sh ${folder}/trial.sh`), folder)
