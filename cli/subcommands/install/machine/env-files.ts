@@ -1,4 +1,4 @@
-// Finds the `.env` files that a machine would lose with its active version.
+// Finds the `.env` files that a machine has from its active version.
 
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
@@ -6,7 +6,7 @@ import { APPS, type Machine } from './machine.ts'
 
 /**
  * The `.env*` files that are still as the active version has brought them, relative to the
- * application's folder. An installation keeps all others.
+ * application's folder.
  */
 export function shippedEnvFiles(machine: Machine, app: string): string[] {
   const link = machine.at(`${APPS}/${app}`)

@@ -1,4 +1,4 @@
-// Leaves the paths that belong to the machines out of a deploy, and warns of those that it removes.
+// Leaves the paths that belong to the machines out of a deploy, and warns of a missing .env.
 // Spec: facts.md.
 
 import { decodeManifest } from '../../../../protocol/files/files.ts'
@@ -8,7 +8,7 @@ import { isWithin } from '../../files/receiving/name-checks.ts'
 import { ExcludedPaths } from '../excluded-paths.ts'
 import type { Installation } from './installations.ts'
 import type { FolderSnapshot } from './snapshot.ts'
-import { removalWarning } from './version-review.ts'
+import { keptEnvWarning } from './version-review.ts'
 
 /** The patterns that some machines have in common. Their order matters, because of `!`. */
 export interface Exclusion {
@@ -46,8 +46,8 @@ export function unknownExclusionWarnings(
   ]
 }
 
-/** Warns of each `.env` that machines have from their version, and would lose. */
-export function removalWarnings(
+/** Warns of each `.env` that machines have from their version, and that this one lacks. */
+export function keptEnvWarnings(
   machines: readonly MachineRecord[],
   { manifest, facts }: FolderSnapshot,
   data: readonly string[],
@@ -61,8 +61,8 @@ export function removalWarnings(
   const shared = new Set(data.map((path) => path.replace(/\/$/, '')))
   return [...names].flatMap((name) => {
     if (excluded.has(name, false) || isWithin(name, shared)) return []
-    const losers = machines.filter(({ value }) => value.envFiles?.includes(name))
-    return removalWarning(name, namesOf(losers.map(({ peer }) => peer)))
+    const keepers = machines.filter(({ value }) => value.envFiles?.includes(name))
+    return keptEnvWarning(name, namesOf(keepers.map(({ peer }) => peer)))
   })
 }
 

@@ -34,7 +34,7 @@ export interface VersionReview {
   readonly exposed: readonly string[]
   /** About patterns that leave out nothing, or may not mean what they seem to. */
   readonly patternWarnings: readonly string[]
-  /** About `.git` and `.env` files that the version ships, and `.env` files that it removes. */
+  /** About `.git` and `.env` files that the version ships, and `.env` files that it lacks. */
   readonly warnings: readonly string[]
 }
 
@@ -53,7 +53,7 @@ export async function reviewFolder(
     : own
 
   const excluded = new ExcludedPaths(exclude)
-  const removed = envFiles
+  const kept = envFiles
     .map((name) => `${store.nameOf(folder)}/${name}`)
     .filter((name) => isEnvFile(name) && !own.has(name) && !excluded.has(name, false))
   return {
@@ -62,7 +62,7 @@ export async function reviewFolder(
     patternWarnings: await patternWarningsOf(store, tree, own, { folder, signal }),
     warnings: [
       ...shippingWarnings(own),
-      ...removed.map((name) => removalWarning(name, 'the machine')),
+      ...kept.map((name) => keptEnvWarning(name, 'the machine')),
     ],
   }
 }
@@ -113,6 +113,6 @@ export function shippingWarnings(listing: Listing): string[] {
 }
 
 /** The warning about a `.env` that an earlier version has brought, and that this one lacks. */
-export function removalWarning(name: string, machines: string): string {
-  return `this removes ${name} from ${machines}, because this version lacks it: to keep it there, run lyre install with --exclude ${innerName(name)} first. lyre deploy --back restores it`
+export function keptEnvWarning(name: string, machines: string): string {
+  return `${name} stays on ${machines}, although this version lacks it: if it is no longer needed, delete it there`
 }

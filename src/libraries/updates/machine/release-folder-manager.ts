@@ -448,6 +448,7 @@ export class ReleaseFolders {
       notData: release?.notData,
       carried,
       inherits: release !== undefined && carriesAll(state),
+      isShared: release === undefined && !incoming.version.isLocal,
       excluded: new ExcludedPaths([...(facts.exclude ?? []), ...(own ?? [])]),
       privateFiles: new PrivateFiles(facts.private, programGid),
     })

@@ -32,6 +32,8 @@ export interface PlanInput {
   readonly carried: readonly string[]
   /** Whether all present local entries become carried, which means that they move along to each later version. */
   readonly inherits: boolean
+  /** Whether the version mirrors a shared folder, and is neither deployed nor installed. */
+  readonly isShared: boolean
   readonly excluded: ExcludedPaths
   readonly privateFiles: PrivateFiles
 }
@@ -86,12 +88,7 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
       ? state
       : privateFiles.withMode(state, state.kind, entries.get(state.name)),
   )
-  // The entries that are new or changed in this version, and their parent folders.
-  const renewed = new Set<string>()
-  for (const { name, kind, content } of shipped) {
-    if (outgoing.record.statesOf(name, kind).some((state) => state.content === content)) continue
-    for (const one of [...foldersAbove(name), name]) renewed.add(one)
-  }
+  const renewed = renewedAmong(shipped, outgoing)
   // Also derive the data paths from the release folder's symlinks, because a damaged state may have lost them.
   const linked = [...links].flatMap(([name, place]) => (place === DATA ? [name] : [])).sort()
   const before = new DataPaths([...linked, ...input.data])
@@ -124,6 +121,7 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
       if (!yields) inTheWay.push(name)
     } else if (isChanged && !isOwnEnvFile(outgoing, name)) same.push(name)
   }
+  const envFiles = droppedEnvFiles(input, entries, wanted).filter((name) => !known.has(name))
   const data = new DataPaths(paths)
   const taken = new Set([...copied.map(({ name }) => name), ...moved])
   const written = shipped.filter(
@@ -136,21 +134,46 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
     former: entries,
     locals: locals.map(({ name }) => name),
     copied,
-    moved: [...moved, ...newlyExcluded(input, entries)],
+    moved: [...moved, ...envFiles, ...newlyExcluded(input, entries)],
     same,
     inTheWay,
     before,
     data,
     shared: new DataPaths([...before.paths, ...paths]),
-    carried: new DataPaths(carried),
+    carried: new DataPaths([...carried, ...envFiles]),
     excluded,
     privateFiles,
   }
 }
 
+/** The entries that are new or changed in this version, and their parent folders. */
+function renewedAmong(shipped: readonly EntryState[], outgoing: ReleaseFolder): Set<string> {
+  const renewed = new Set<string>()
+  for (const { name, kind, content } of shipped) {
+    if (outgoing.record.statesOf(name, kind).some((state) => state.content === content)) continue
+    for (const one of [...foldersAbove(name), name]) renewed.add(one)
+  }
+  return renewed
+}
+
 /** Whether a local entry is a `.env` that was written on the machine. */
 function isOwnEnvFile(outgoing: ReleaseFolder, name: string): boolean {
   return isEnvFile(name) && !outgoing.isShipped(name)
+}
+
+/** The `.env` files that only the outgoing version ships. A clone of the project lacks them. */
+function droppedEnvFiles(
+  { outgoing, excluded, isShared }: PlanInput,
+  entries: Plan['former'],
+  wanted: ReadonlyMap<string, EntryState>,
+): string[] {
+  if (isShared) return []
+  const hasRoom = (name: string): boolean =>
+    !wanted.has(name) &&
+    foldersAbove(name).every((one) => (wanted.get(one)?.kind ?? 'folder') === 'folder')
+  return [...entries.keys()]
+    .filter((name) => isEnvFile(name) && entries.get(name)?.kind === 'file')
+    .filter((name) => outgoing.isShipped(name) && !excluded.has(name, false) && hasRoom(name))
 }
 
 /** The outermost entries that the outgoing version has brought, and that are now the machine's. */

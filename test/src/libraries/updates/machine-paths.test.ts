@@ -31,13 +31,13 @@ t.test('a deploy leaves out what a machine excludes, and says so', async (t) => 
   t.same([site.read('a', '.env'), site.read('b', '.env')], ['first', undefined])
 })
 
-t.test('a deploy warns of .git, and of a .env that it ships or removes', async (t) => {
+t.test('a deploy warns of .git, and of a .env that it ships or lacks', async (t) => {
   const site = await createSite(['a'])
   const files = { main: 'one', '.git/config': '', '.env': '', '.env.example': '' }
   const [env, git, ...others] = await warningsOf(site, files)
   t.match([env, git], [/ships app\/.env,/, /ships app\/.git,/])
   t.same(others, [])
-  t.match(await warningsOf(site, 'two'), [/removes app\/.env from a,/])
+  t.match(await warningsOf(site, 'two'), [/app\/.env stays on a,/])
 })
 
 t.test('a deploy names an installed updater that cannot announce its patterns', async (t) => {
@@ -114,4 +114,21 @@ t.test('a .env that was written on a machine stays, also without a pattern', asy
   machine.write('app/.env')
   await machine.update({ main: 'two' }, [])
   t.equal(machine.read('app/.env'), 'app/.env')
+})
+
+t.test('a shipped .env stays until a version ships another one', async (t) => {
+  const site = await createSite(['a'])
+  const read = () => ['main', '.env', 'web/.env'].map((name) => site.read('a', name))
+  await site.deploy({ main: 'one', '.env': 'first', 'web/.env': 'web' })
+  await site.deploy('broken')
+  t.same(read(), ['one', 'first', 'web'], 'after a failed trial')
+  await site.deploy('two')
+  t.same(read(), ['two', 'first', 'web'])
+  await site.deploy(undefined)
+  t.same(read(), ['one', 'first', 'web'], 'after a rollback')
+  await site.deploy('three')
+  await site.deploy('four')
+  t.same(read(), ['four', 'first', 'web'])
+  await site.deploy({ main: 'five', '.env': 'second' })
+  t.same(read(), ['five', 'second', 'web'])
 })

@@ -30,7 +30,7 @@ t.test('a review makes patterns portable, and names those that leave out nothing
 t.test('a review warns of a .env that is neither shipped again nor excluded', async (t) => {
   const folder = join(t.testdir({ app: { main: '' } }), 'app')
   const envFiles = ['.env.example', '.env']
-  t.match((await reviewVersion(folder, { envFiles })).warnings, [/removes app\/.env/])
+  t.match((await reviewVersion(folder, { envFiles })).warnings, [/app\/.env stays/])
   t.same((await reviewVersion(folder, { envFiles, exclude: envFiles })).warnings, [])
 })
 
@@ -96,4 +96,13 @@ t.test('other users can read no copy of a private file', NEEDS_MODES, async (t) 
   fs.writeFileSync(join(root, 'app/.lyre-facts.json'), '{"exclude":[".env"]}')
   await install()
   check('when it has become a file of the machine')
+})
+
+t.test('an installation keeps a .env that its version no longer ships', NEEDS_MODES, async (t) => {
+  const root = t.testdir({ app: { main: '', '.env': 'secret' }, opt: {} })
+  const install = () => installVersion(join(root, 'app'), { to: join(root, 'opt'), group: 'G' })
+  await install()
+  fs.rmSync(join(root, 'app/.env'))
+  await install()
+  t.equal(fs.readFileSync(join(root, 'opt/app/.env'), 'utf8'), 'secret')
 })
