@@ -39,6 +39,12 @@ export interface InstallationFacts {
   readonly platform?: Platform | undefined
   /** The native packages that the machine has built, such as `epoll@4.0.2`. */
   readonly builds?: readonly string[] | undefined
+  /** The files that the services run, relative to the folder. */
+  readonly programs?: readonly string[] | undefined
+  /** The name of the package in the active version and at the last installation. */
+  readonly packageNames?: readonly string[] | undefined
+  /** The project's main file at the time when the installation's main file was chosen. */
+  readonly defaultMain?: string | undefined
 }
 
 /** For each fact, a test of its grammar. */
@@ -57,6 +63,9 @@ const INSTALLATION_GRAMMAR: Grammar<InstallationFacts> = {
   exclude: isStringList,
   platform: isPlatform,
   builds: isStringList,
+  programs: isStringList,
+  packageNames: isStringList,
+  defaultMain: (value) => typeof value === 'string',
 }
 
 /** The names of the facts of a version that this Lyre knows. */

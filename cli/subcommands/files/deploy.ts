@@ -21,6 +21,7 @@ import { visit } from '../../shared/subcommand-runner.ts'
 import { defaultName } from '../../shared/user-identity.ts'
 import { PUBLISHER_HEADERS } from '../../shared/visitor-headers.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
+import { mainWarnings, refuseOtherPackage } from '../install/installed-project.ts'
 import { showReading } from './read-progress.ts'
 import { RolloutReport } from './rollout-report.ts'
 
@@ -41,6 +42,7 @@ interface DeploySettings extends NodeSettings {
   readonly packages?: boolean
   readonly withoutPackages?: boolean
   readonly withoutNode?: true
+  readonly replace?: true
   readonly expect?: readonly string[]
   readonly batch?: number
   /** In milliseconds. */
@@ -60,6 +62,7 @@ export function declare(subcommand: Subcommand): void {
     .option('--packages', 'also send its packages (default: if a machine asks for them)')
     .option('--without-packages', 'send only the folder')
     .option('--without-node', 'accept a program that no longer keeps a node')
+    .option('--replace', 'accept a package.json with another name than on the machines')
     .option('--expect <peers>', 'machines that have to get it: pi1,pi2', commaSeparated(parseText))
     .option(
       '--probation <duration>',
@@ -103,17 +106,7 @@ function run(
     )
   if (folder === undefined && !back)
     throw new UsageError('name the folder to deploy, or add --back')
-  if (settings.packages && settings.withoutPackages)
-    throw new UsageError('leave out either --packages or --without-packages')
-  const forFiles = {
-    '--exclude': exclude,
-    '--data': data,
-    '--not-data': notData,
-    '--packages': settings.packages,
-    '--without-packages': settings.withoutPackages,
-  }
-  const [flag] = Object.entries(forFiles).find(([, value]) => value !== undefined) ?? []
-  if (back && flag !== undefined) throw new UsageError(`--back sends no files: leave out ${flag}`)
+  checkFileFlags(settings)
   const programs = folder === undefined || back ? [] : guessPrograms(folder)
   const options = { want: [], headers: PUBLISHER_HEADERS }
   return visit({ ...settings, name, options }, io, async (visit) => {
@@ -159,6 +152,11 @@ function run(
               notData,
               packages: settings.withoutPackages ? false : settings.packages,
               facts: { withoutNode: settings.withoutNode },
+              onInstallation(facts, peer) {
+                if (!settings.replace) refuseOtherPackage(folder, facts, peer.name)
+                for (const text of mainWarnings(folder, facts))
+                  warn(sanitize(`${peer.name}: ${text}`))
+              },
               onProgress: reading.onProgress,
             })
       report.end(rollout, true)
@@ -174,4 +172,20 @@ function run(
       reading.clear()
     }
   })
+}
+
+/** @throws UsageError if the flags that choose the files contradict each other, or --back. */
+function checkFileFlags(settings: DeploySettings): void {
+  const { back, exclude, data, notData } = settings
+  if (settings.packages && settings.withoutPackages)
+    throw new UsageError('leave out either --packages or --without-packages')
+  const forFiles = {
+    '--exclude': exclude,
+    '--data': data,
+    '--not-data': notData,
+    '--packages': settings.packages,
+    '--without-packages': settings.withoutPackages,
+  }
+  const [flag] = Object.entries(forFiles).find(([, value]) => value !== undefined) ?? []
+  if (back && flag !== undefined) throw new UsageError(`--back sends no files: leave out ${flag}`)
 }

@@ -26,6 +26,7 @@ import type { InstallFlags } from './flags.ts'
 import { checkFleet, findDeploys } from './fleet-check.ts'
 import { describeLimits } from './health/limits.ts'
 import { awaitHealth, describeSplit } from './health-check.ts'
+import { mainWarnings } from './installed-project.ts'
 import type { Findings } from './machine/installer.ts'
 import { APPS, INSTALLATIONS, KEYS, NETWORK_KEY } from './machine/machine.ts'
 import { stateOf, unitOf, updatesUnitOf } from './machine/systemd-units.ts'
@@ -35,8 +36,10 @@ import { checkLyreTravels, envFileWarnings, inheritSettings } from './project-ch
 import {
   type Changes,
   commandOf,
+  filesOf,
   merge,
   type Program,
+  programFactsOf,
   type Settings,
   type Variable,
 } from './settings.ts'
@@ -87,7 +90,9 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   const { target, app, folder, flags, io, names, print, warn } = setup
   const findings = await inspect(setup)
   const saved = inheritSettings(setup, findings)
-  const wanted = merge({ main: findMain(folder) }, saved, changesOf(flags))
+  const main = findMain(folder)
+  const defaultMain = flags.main && (main[0] ?? '')
+  const wanted = merge({ main }, saved, changesOf(flags), { defaultMain })
   const admission = planAdmission(flags, membership, findings, wanted.name ?? findings.hostName)
   const exclude = await reviewPaths(setup, findings)
   const settings = { ...wanted, exclude, name: admission.name ?? wanted.name }
@@ -167,6 +172,7 @@ async function planCode(
   const native = await planNativePackages(folder, { machines: [findings.native], exclude, signal })
   const facts = { ...native.facts, exclude }
   const entries = await listVersion(folder, { exclude, facts, signal })
+  for (const warning of mainWarnings(folder, programFactsOf(settings))) warn(warning)
   checkPrograms(folder, entries, settings)
   // Node.js also finds a Lyre that the operator has installed above the application.
   const needsLyre = (await target.missing([`${APPS}/node_modules/lyre`])).length > 0
@@ -295,10 +301,6 @@ function changesOf(flags: InstallFlags): Changes {
     isRoot: flags.withoutRoot ? false : flags.root,
     variables,
   }
-}
-
-function filesOf(settings: Settings): string[] {
-  return settings.programs.flatMap((one) => commandOf(one, settings).slice(0, 1))
 }
 
 /** The programs whose text on this computer is what the machine runs. */

@@ -37,6 +37,7 @@ export function inheritSettings(
       `nothing is installed, because its ${app} is the package ${other}, and this one is ${packageName}`,
       'To run both, give the folder of --app another name.',
       `To replace the code and the settings of ${other}, add --replace.`,
+      'If you have only renamed the package, run lyre deploy with --replace first.',
     ]
     throw new Error(lines.join('\n'))
   }

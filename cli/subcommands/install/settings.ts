@@ -2,6 +2,7 @@
 
 import { sep } from 'node:path'
 import { UsageError } from '../../../src/index.ts'
+import type { InstallationFacts } from '../../../src/libraries/files/index.ts'
 
 /** One service of an application. */
 export interface Program {
@@ -20,6 +21,8 @@ export interface Settings {
   readonly packageName?: string | undefined
   /** The main file and its arguments. */
   readonly main: readonly string[]
+  /** The project's main file when `main` was chosen, to notice a change. Empty if it had none. */
+  readonly defaultMain?: string | undefined
   readonly programs: readonly Program[]
   readonly variables: readonly Variable[]
   /** The paths that belong to the machine, as in .gitignore. */
@@ -60,6 +63,7 @@ export function merge(...layers: readonly Changes[]): Settings {
     group: last('group') ?? DEFAULT_GROUP,
     packageName: last('packageName'),
     main: last('main') ?? [],
+    defaultMain: last('defaultMain'),
     programs: [
       ...new Map(last('programs')?.map((one) => [one.name, one]) ?? [['', { name: '' }]]).values(),
     ],
@@ -71,6 +75,20 @@ export function merge(...layers: readonly Changes[]): Settings {
 /** The file and the arguments of a program. Empty if it needs a main file, and there is none. */
 export function commandOf({ name, command }: Program, { main }: Settings): readonly string[] {
   return command ?? (name === '' || main.length === 0 ? main : [...main, name])
+}
+
+/** The files that the programs run. */
+export function filesOf(settings: Settings): string[] {
+  return settings.programs.flatMap((one) => commandOf(one, settings).slice(0, 1))
+}
+
+/** The facts of an installation that describe its programs. */
+export function programFactsOf(
+  settings: Settings,
+): Pick<InstallationFacts, 'programs' | 'defaultMain'> {
+  const { main, defaultMain = main[0] } = settings
+  const usesMain = settings.programs.some(({ command }) => command === undefined)
+  return { programs: [...new Set(filesOf(settings))], ...(usesMain && { defaultMain }) }
 }
 
 /** Parses --program: either `NAME=FILE ARGUMENTS`, or comma-separated names. @throws UsageError */

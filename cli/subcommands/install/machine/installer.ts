@@ -14,7 +14,6 @@ import {
   type NativeTarget,
   type PutAside,
 } from '../../../../src/libraries/files/index.ts'
-import { readPackageJson } from '../../../shared/package-json.ts'
 import type { ProcessIo } from '../../../shared/process-io.ts'
 import { saveKeptNodes } from '../health/kept-nodes.ts'
 import { packageOf } from '../lyre-package-files.ts'
@@ -44,7 +43,13 @@ import {
 import { buildPackages, nativeTargetOf } from './package-builds.ts'
 import { addUser, programGidOf } from './program-user.ts'
 import { clearDates, type Piece, writePieces } from './received-files.ts'
-import { needsCopyOfNode, readSettings, variablesOf, writeGeneration } from './runtime-folder.ts'
+import {
+  needsCopyOfNode,
+  packageNamesOf,
+  readSettings,
+  variablesOf,
+  writeGeneration,
+} from './runtime-folder.ts'
 import type { Services } from './service-monitor.ts'
 import { unitsOf } from './systemd-units.ts'
 import { removeUndoRecord } from './undo-record.ts'
@@ -60,7 +65,7 @@ export interface Findings {
   readonly whyVolatile: string | undefined
   readonly native: NativeTarget
   readonly keys: PublicKeys
-  /** The `.env` files that would go with the active version. */
+  /** The `.env` files that the active version has brought. */
   readonly envFiles: readonly string[]
   /** The settings that the application has now. */
   readonly settings: Changes
@@ -120,7 +125,6 @@ export class Installer {
     const reasons = await Promise.all(PLACES.map((place) => disk.whyVolatile?.(machine.at(place))))
     const site = await this.#site()
     const settings: Changes = readSettings(machine, app) ?? settingsOf(app, found)
-    const active = readPackageJson(machine.at(`${APPS}/${app}`))
     return {
       hostName: machine.options.hostName,
       node: { path: machine.options.node, needsCopy: needsCopyOfNode(machine) },
@@ -132,7 +136,7 @@ export class Installer {
       settings,
       units: found.map(({ name, author }) => ({ name, author })),
       isRunning: (await findPrograms(site)).running.length > 0,
-      packageNames: [active?.name, settings.packageName].filter((name) => name !== undefined),
+      packageNames: packageNamesOf(machine, app, settings.packageName),
     }
   }
 

@@ -5,11 +5,12 @@ import { statSync } from 'node:fs'
 import { chmod, copyFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { TEXT_OPTIONS } from '../../../../src/node/flag-options.ts'
+import { readPackageJson } from '../../../shared/package-json.ts'
 import { ownFiles } from '../lyre-package-files.ts'
 import type { Settings, Variable } from '../settings.ts'
 import { defaultsOf } from './existing-units.ts'
 import { publicKeysOf } from './keys.ts'
-import { currentOf, DEVICE_KEY, INSTALLATIONS, type Machine, NETWORK_KEY } from './machine.ts'
+import { APPS, currentOf, DEVICE_KEY, INSTALLATIONS, type Machine, NETWORK_KEY } from './machine.ts'
 import { selectBuildsScript } from './package-builds.ts'
 import {
   commandScript,
@@ -88,4 +89,10 @@ export async function writeGeneration(
     await chmod(`${folder}/node`, 0o755)
   } else await symlink(node, `${folder}/node`)
   await machine.run('sync', '--file-system', folder)
+}
+
+/** The name of the application's package in the active version, and the `saved` one. */
+export function packageNamesOf(machine: Machine, app: string, saved: string | undefined): string[] {
+  const active = readPackageJson(machine.at(`${APPS}/${app}`))
+  return [active?.name, saved].filter((name) => name !== undefined)
 }

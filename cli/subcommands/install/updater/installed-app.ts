@@ -6,8 +6,8 @@ import { UsageError } from '../../../../src/index.ts'
 import type { InstallationFacts } from '../../../../src/libraries/files/index.ts'
 import { currentOf, Machine, runCommand } from '../machine/machine.ts'
 import { nativeTargetOf } from '../machine/package-builds.ts'
-import { readSettings } from '../machine/runtime-folder.ts'
-import { merge, type Settings } from '../settings.ts'
+import { packageNamesOf, readSettings } from '../machine/runtime-folder.ts'
+import { merge, programFactsOf, type Settings } from '../settings.ts'
 
 /** An application on this machine. `unitOf(app, program)` names the unit of each program. */
 export interface InstalledApp {
@@ -46,5 +46,14 @@ export function openInstalledApp(folder: string): InstalledApp {
 
 /** What the updater tells each deploy. */
 export function installationFactsOf({ machine, app, settings }: InstalledApp): InstallationFacts {
-  return { name: app, exclude: settings.exclude, ...nativeTargetOf(machine, app) }
+  return {
+    name: app,
+    exclude: settings.exclude,
+    ...nativeTargetOf(machine, app),
+    ...programFactsOf(settings),
+    // A deploy can rename the package while the updater runs.
+    get packageNames(): string[] {
+      return packageNamesOf(machine, app, settings.packageName)
+    },
+  }
 }

@@ -8,6 +8,7 @@ import type { Sources } from '../../files/source-reader.ts'
 import { emitOfferWarning } from '../../files/warnings.ts'
 import { knownValues, type Scope } from '../../kit.ts'
 import { DeployHistory } from './deploy-history.ts'
+import { checkName, checkPrograms } from './installation-check.ts'
 import { installationsOf, trustedAmong } from './installations.ts'
 import { describeExclusion, exclusionsOf, unknownExclusionWarnings } from './machine-paths.ts'
 import { checkNativePackages } from './native-check.ts'
@@ -32,7 +33,11 @@ export async function snapshotForFleet(
 ): Promise<FolderSnapshot> {
   const { lyre, signal } = scope
   const { group, name, expect } = order
-  const exclusions = exclusionsOf(trustedAmong(lyre, installationsOf(lyre, group, name), expect))
+  checkName(scope, group, name, expect)
+  const installations = trustedAmong(lyre, installationsOf(lyre, group, name), expect)
+  for (const { peer, ...facts } of installations) order.onInstallation?.(facts, peer)
+
+  const exclusions = exclusionsOf(installations)
   const machinePaths = [
     ...(order.facts?.exclude ?? []),
     ...exclusions.flatMap(({ patterns }) => patterns),
@@ -55,6 +60,7 @@ export async function snapshotForFleet(
       facts,
       signal,
     }))
+  checkPrograms(installations, snapshot)
 
   const { machines } = new DeployHistory(filesOf(lyre), group, name)
   const warnings = [

@@ -18,10 +18,10 @@ export interface Installation extends InstallationFacts {
 }
 
 /** The installations on the machines that are here, sorted by the machines' names. */
-export function installationsOf(lyre: Lyre, group: string, name: string): Installation[] {
+export function installationsOf(lyre: Lyre, group: string, name?: string): Installation[] {
   const installations = knownValues(lyre).flatMap(({ peer, key, value }) => {
     const facts = groupOfInstallation(key) === group ? readInstallation(value) : undefined
-    return facts?.name === name ? { ...facts, peer } : []
+    return facts && (name === undefined || facts.name === name) ? { ...facts, peer } : []
   })
   return installations.sort((one, other) => (one.peer.name < other.peer.name ? -1 : 1))
 }

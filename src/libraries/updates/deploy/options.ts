@@ -5,7 +5,7 @@ import { TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
 import type { AsideSummary, MachineState } from '../../../../protocol/files/machine-status.ts'
 import { PROBATION_MS_MAX, type Stage, TURN_MAX } from '../../../../protocol/files/releases.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
-import type { VersionFacts } from '../../../../protocol/updates/facts.ts'
+import type { InstallationFacts, VersionFacts } from '../../../../protocol/updates/facts.ts'
 import { checkPatterns } from '../../files/exclude-patterns.ts'
 import type { ReadProgress } from '../../files/source-reader.ts'
 import {
@@ -55,6 +55,8 @@ export interface DeployOptions extends RolloutOptions {
   readonly packages?: boolean | undefined
   /** What the version tells the updaters, in its file `.lyre-facts.json`. Lyre adds to it. */
   readonly facts?: VersionFacts | undefined
+  /** Called for each installed machine before the version is offered. Throw to refuse it. */
+  readonly onInstallation?: ((facts: InstallationFacts, peer: Peer) => void) | undefined
   /** Called while the files are read. */
   readonly onProgress?: ((progress: ReadProgress) => void) | undefined
 }
@@ -78,6 +80,7 @@ export const DEPLOY_OPTIONS: OptionNames<DeployOptions> = {
   notData: true,
   packages: true,
   facts: true,
+  onInstallation: true,
   onProgress: true,
 }
 
@@ -144,7 +147,8 @@ export function checkOptions(options: DeployOptions): void {
   checkPatterns(options.exclude)
   checkFacts(options.facts)
   checkType('packages', options.packages, 'boolean')
-  for (const key of ['onRollout', 'onProgress'] as const) checkType(key, options[key], 'function')
+  for (const key of ['onRollout', 'onInstallation', 'onProgress'] as const)
+    checkType(key, options[key], 'function')
   for (const key of ['expect', 'data', 'notData'] as const) {
     const list: unknown = options[key] ?? []
     if (Array.isArray(list) && list.every((one) => typeof one === 'string' && one !== '')) continue

@@ -31,7 +31,7 @@ export interface UpdateOptions extends Pick<FetchOptions, 'to' | 'overwrite' | '
    * Default: false.
    */
   readonly packages?: boolean | readonly string[] | undefined
-  /** What this machine tells each deploy about the installation of one application. */
+  /** What this machine tells each deploy about one application. Each update rereads it. */
   readonly installation?: InstallationFacts | undefined
   /**
    * The Unix group of the programs. Only it and this user can read a version's private files.

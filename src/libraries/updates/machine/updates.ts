@@ -81,7 +81,8 @@ export class Updates {
     const to = tools.store.disk.path.resolve(options.to)
     this.#options = { ...copyOptions(options, UPDATE_OPTIONS), to }
     this.#askForPackages()
-    this.#announceInstallation()
+    this.#announceInstallation(true)
+    this.#scope.own(() => this.#announceInstallation(false))
     this.#begin()
     this.#scope.on(lyre, 'start', () => this.#begin())
     this.#scope.on(lyre, 'stop', () => this.#end())
@@ -135,13 +136,13 @@ export class Updates {
     this.#scope.own(() => lyre.set(key, undefined))
   }
 
-  #announceInstallation(): void {
+  #announceInstallation(isOpen: boolean): void {
     const { lyre } = this.#hub
     const facts = readInstallation(this.#options.installation)
     if (facts === undefined) return
     const key = installationKey(placeOf(`${this.#options.to} ${facts.name}`), this.#group)
-    lyre.set(key, { ...facts }, { group: this.#group })
-    this.#scope.own(() => lyre.set(key, undefined))
+    if (isOpen) lyre.set(key, { ...facts }, { group: this.#group })
+    else lyre.set(key, undefined)
   }
 
   #begin(): void {
@@ -376,6 +377,8 @@ export class Updates {
   }
 
   #report(update: Update): void {
+    if (update.state === 'done' || update.state === 'failed')
+      this.#announceInstallation(!this.#scope.isClosed)
     const onUpdate = this.#scope.isClosed ? undefined : this.#options.onUpdate
     try {
       if (onUpdate !== undefined) onUpdate(update)

@@ -1,10 +1,19 @@
 import t from 'tap'
 import { findMain } from '../../../../cli/shared/app-programs.ts'
 import {
+  mainWarnings,
+  refuseOtherPackage,
+} from '../../../../cli/subcommands/install/installed-project.ts'
+import {
   checkLyreTravels,
   envFileWarnings,
   inheritSettings,
 } from '../../../../cli/subcommands/install/project-check.ts'
+import {
+  type Changes,
+  merge,
+  programFactsOf,
+} from '../../../../cli/subcommands/install/settings.ts'
 import { listVersion } from '../../../../src/libraries/files/index.ts'
 
 for (const main of ['dist/server/index.js', './dist/server/index', 'dist/server']) {
@@ -58,4 +67,23 @@ t.test('a .env of the project is named if the folder has none', async (t) => {
   const root = t.testdir({ 'package.json': '{ "name": "bell" }', '.env': '', dist: {} })
   t.match(envFileWarnings({ app: 'dist', folder: `${root}/dist` }), [/\.env stays .* --env/])
   t.same(envFileWarnings({ app: 'bell', folder: root }), [])
+})
+
+t.test('a deploy refuses a package that the machine does not know', async (t) => {
+  const root = t.testdir({ 'package.json': '{ "name": "bell" }' })
+  const check = (...packageNames: string[]) =>
+    refuseOtherPackage(root, { name: 'app', packageNames }, 'pi')
+  t.throws(() => check('heating'), /on pi is the package heating, and this one is bell.*--replace/)
+  t.doesNotThrow(() => check('bell', 'heating'))
+  t.doesNotThrow(() => check())
+})
+
+t.test('a new main file is named, unless the user has chosen another one over it', async (t) => {
+  const root = t.testdir({ 'package.json': '{ "main": "new.js" }', 'new.js': '' })
+  const warningsFor = (saved: Changes) =>
+    mainWarnings(root, programFactsOf(merge({ main: ['old.js'] }, saved)))
+  t.match(warningsFor({}), [/keeps running old.js: .* --main new.js/])
+  t.same(warningsFor({ main: ['new.js'] }), [])
+  t.same(warningsFor({ defaultMain: 'new.js' }), [])
+  t.same(warningsFor({ programs: [{ name: 'door', command: ['door.js'] }] }), [])
 })
