@@ -172,8 +172,8 @@ async function planCode(
   const native = await planNativePackages(folder, { machines: [findings.native], exclude, signal })
   const facts = { ...native.facts, exclude }
   const entries = await listVersion(folder, { exclude, facts, signal })
-  for (const warning of mainWarnings(folder, programFactsOf(settings))) warn(warning)
   checkPrograms(folder, entries, settings)
+  for (const warning of mainWarnings(folder, programFactsOf(settings))) warn(warning)
   // Node.js also finds a Lyre that the operator has installed above the application.
   const needsLyre = (await target.missing([`${APPS}/node_modules/lyre`])).length > 0
   if (needsLyre) checkLyreTravels(setup, entries, filesOf(settings))
