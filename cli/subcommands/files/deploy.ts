@@ -22,6 +22,7 @@ import { defaultName } from '../../shared/user-identity.ts'
 import { PUBLISHER_HEADERS } from '../../shared/visitor-headers.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { mainWarnings, refuseOtherPackage } from '../install/installed-project.ts'
+import { DEFAULT_GROUP } from '../install/settings.ts'
 import { showReading } from './read-progress.ts'
 import { RolloutReport } from './rollout-report.ts'
 
@@ -99,7 +100,11 @@ function run(
   [folder, ...more]: readonly string[],
 ): Promise<number> {
   const { group: [group] = [], name = defaultName(), back, exclude, data, notData } = settings
-  if (group === undefined) throw new UsageError('name the group of the machines: --group GROUP')
+  if (group === undefined) {
+    throw new UsageError(
+      `name the group of the machines: --group GROUP. The default of lyre install is ${DEFAULT_GROUP}`,
+    )
+  }
   if (more.length > 0)
     throw new UsageError(
       `deploy takes one folder, and ${more[0]} is a second: put all files into one`,
