@@ -18,7 +18,7 @@ const STATES: readonly MachineState[] = [
   'failed',
 ]
 const ASIDE_MAX = 3
-const ENV_FILES_MAX = 16
+const KEPT_FILES_MAX = 16
 /** Large enough for the last output lines of two failed commands. */
 const ANSWER_LENGTH_MAX = 2_000
 
@@ -79,8 +79,8 @@ export interface MachineValue {
   readonly floor?: Proof | undefined
   /** The names of the facts of a version that its updater knows (facts.md). */
   readonly obeys?: readonly string[] | undefined
-  /** The `.env` files that its current version ships (facts.md). */
-  readonly envFiles?: readonly string[] | undefined
+  /** The files of its current version that stay if the next one lacks them (facts.md). */
+  readonly keptFiles?: readonly string[] | undefined
 }
 
 /** @param place a number for the folder, as from placeOf(). */
@@ -123,7 +123,7 @@ export function readMachine(value: unknown): MachineValue | undefined {
     stop,
     floor,
     obeys,
-    envFiles,
+    keptFiles,
   }: Record<string, unknown> = Object(value)
   if (typeof series !== 'string' || !SERIES.test(series) || typeof name !== 'string')
     return undefined
@@ -140,8 +140,8 @@ export function readMachine(value: unknown): MachineValue | undefined {
     stop: readStop(stop),
     ...(floor !== undefined && { floor: readProof(floor) }),
     ...(Array.isArray(obeys) && { obeys: obeys.filter((one) => typeof one === 'string') }),
-    ...(Array.isArray(envFiles) && {
-      envFiles: envFiles.filter((one) => typeof one === 'string').slice(0, ENV_FILES_MAX),
+    ...(Array.isArray(keptFiles) && {
+      keptFiles: keptFiles.filter((one) => typeof one === 'string').slice(0, KEPT_FILES_MAX),
     }),
   }
 }

@@ -21,6 +21,8 @@ export interface VersionFacts {
   readonly exclude?: readonly string[] | undefined
   /** The files and folders that only the programs and root may read, relative to the folder. */
   readonly private?: readonly string[] | undefined
+  /** The files that a clone lacks, relative to the folder. Default: found from .gitignore. */
+  readonly ignored?: readonly string[] | undefined
   /** Whether a program may pass its trial although it no longer keeps a node. */
   readonly withoutNode?: boolean | undefined
   /** The packages for which a machine uses its own build. */
@@ -53,6 +55,7 @@ type Grammar<Facts> = Readonly<Record<keyof Facts, (value: unknown) => boolean>>
 const VERSION_GRAMMAR: Grammar<VersionFacts> = {
   exclude: isStringList,
   private: isStringList,
+  ignored: isStringList,
   native: (value) => Array.isArray(value) && value.every(isNativePackage),
   optionalAddons: isStringList,
   withoutNode: (value) => typeof value === 'boolean',

@@ -12,7 +12,20 @@ export function isInPackages(name: string): boolean {
 
 /** Whether a file is a `.env` or one of its variants, which usually hold secrets. */
 export function isEnvFile(name: string): boolean {
-  return ENV_FILE.test(name) && !TEMPLATE.test(name) && !isInPackages(name)
+  return ENV_FILE.test(name) && !isEnvTemplate(name) && !isInPackages(name)
+}
+
+/** Whether a file is named like a `.env`, but is only an example of one. */
+export function isEnvTemplate(name: string): boolean {
+  return ENV_FILE.test(name) && TEMPLATE.test(name)
+}
+
+/**
+ * Whether a shipped file stays on a machine when the next version lacks it.
+ * @param ignored the fact of the version that ships it.
+ */
+export function isKeptFile(name: string, ignored: ReadonlySet<string>): boolean {
+  return isEnvFile(name) || ignored.has(innerName(name))
 }
 
 /** The name without its top folder. It is empty for the top folder itself. */

@@ -19,7 +19,7 @@ interface Context {
  */
 export async function reviewPaths(
   { folder, flags, io: { signal }, warn }: Context,
-  { settings, envFiles }: Pick<Findings, 'settings' | 'envFiles'>,
+  { settings, keptFiles }: Pick<Findings, 'settings' | 'keptFiles'>,
 ): Promise<readonly string[]> {
   const saved = settings.exclude ?? []
   const exclude = flags.exclude ?? saved
@@ -30,7 +30,7 @@ export async function reviewPaths(
   }
   const isReset = exclude.includes('')
   const formerExclude = flags.exclude && !isReset ? saved : undefined
-  const review = await reviewVersion(folder, { exclude, formerExclude, envFiles, signal })
+  const review = await reviewVersion(folder, { exclude, formerExclude, keptFiles, signal })
 
   // A saved pattern may well match nothing, because a clone lacks the machine's own files.
   if (flags.exclude !== undefined) for (const warning of review.patternWarnings) warn(warning)

@@ -10,7 +10,7 @@ import {
   installationKey,
   readInstallation,
 } from '../../../protocol/updates/facts.ts'
-import { innerName, isEnvFile } from '../../../protocol/updates/project-files.ts'
+import { innerName, isEnvFile, isKeptFile } from '../../../protocol/updates/project-files.ts'
 
 t.test('only a version with facts has the file (facts.md 1.1, facts.md 1.2)', async (t) => {
   t.equal(encodeFacts({}), undefined)
@@ -38,12 +38,17 @@ t.test('an installation has a key of its own, and needs a name (facts.md 2.1)', 
 })
 
 t.test('a machine names at most 16 .env files', async (t) => {
-  const value = { series: '0'.repeat(32), name: 'app', envFiles: [1, ...Array(20).fill('a/.env')] }
-  t.same(readMachine(value)?.envFiles, Array(16).fill('a/.env'))
+  const value = { series: '0'.repeat(32), name: 'app', keptFiles: [1, ...Array(20).fill('a/.env')] }
+  t.same(readMachine(value)?.keptFiles, Array(16).fill('a/.env'))
 })
 
 t.test('variants of .env count, but templates and those of packages do not', async (t) => {
   const names = ['.env', 'web/.env.local', '.env.example', '.envrc', 'node_modules/a/.env']
   const found = names.map((name) => `app/${name}`).filter(isEnvFile)
   t.same(found.map(innerName), ['.env', 'web/.env.local'])
+})
+
+t.test('a .env and the ignored files are kept files', async (t) => {
+  const kept = ['app/.env', 'app/a', 'app/b'].filter((name) => isKeptFile(name, new Set(['a'])))
+  t.same(kept, ['app/.env', 'app/a'])
 })

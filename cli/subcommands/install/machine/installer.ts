@@ -19,8 +19,8 @@ import { saveKeptNodes } from '../health/kept-nodes.ts'
 import { packageOf } from '../lyre-package-files.ts'
 import type { Changes, Settings } from '../settings.ts'
 import { activate, findPrograms } from './activation.ts'
-import { shippedEnvFiles } from './env-files.ts'
 import { type FoundUnit, findUnits, refuseForeign, settingsOf } from './existing-units.ts'
+import { keptFilesOf } from './kept-files.ts'
 import {
   join,
   type PairingCode,
@@ -65,8 +65,8 @@ export interface Findings {
   readonly whyVolatile: string | undefined
   readonly native: NativeTarget
   readonly keys: PublicKeys
-  /** The `.env` files that the active version has brought. */
-  readonly envFiles: readonly string[]
+  /** The `.env` and git-ignored files that the active version has brought. */
+  readonly keptFiles: readonly string[]
   /** The settings that the application has now. */
   readonly settings: Changes
   readonly units: readonly Omit<FoundUnit, 'text'>[]
@@ -132,7 +132,7 @@ export class Installer {
       whyVolatile: reasons.find((reason) => reason !== undefined),
       native: nativeTargetOf(machine, app),
       keys: publicKeysOf(machine),
-      envFiles: shippedEnvFiles(machine, app),
+      keptFiles: keptFilesOf(machine, app),
       settings,
       units: found.map(({ name, author }) => ({ name, author })),
       isRunning: (await findPrograms(site)).running.length > 0,

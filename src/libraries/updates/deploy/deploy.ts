@@ -16,7 +16,7 @@ import { dataOf } from './data-paths.ts'
 import { DeployHistory } from './deploy-history.ts'
 import { Deployment, WAIT_MS } from './deployment.ts'
 import { snapshotForFleet } from './fleet-snapshot.ts'
-import { keptEnvWarnings } from './machine-paths.ts'
+import { keptFileWarnings } from './machine-paths.ts'
 import { checkOptions, type DeployOptions, type Rollout } from './options.ts'
 import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
 
@@ -71,7 +71,7 @@ export async function runDeploy(
     const warn = (text: string): void => emitOfferWarning(scope, text)
     const paths = dataOf(history, snapshot, warn)
     if (snapshot !== undefined)
-      keptEnvWarnings(history.machines, snapshot, paths.data).forEach(warn)
+      keptFileWarnings(history.machines, snapshot, paths.data).forEach(warn)
 
     const version = snapshot?.version ?? history.previous()
     const release = {

@@ -1,4 +1,4 @@
-// Leaves the paths that belong to the machines out of a deploy, and warns of a missing .env.
+// Leaves the paths that belong to the machines out of a deploy, and warns of missing files.
 // Spec: facts.md.
 
 import { decodeManifest } from '../../../../protocol/files/files.ts'
@@ -8,7 +8,7 @@ import { isWithin } from '../../files/receiving/name-checks.ts'
 import { ExcludedPaths } from '../excluded-paths.ts'
 import type { Installation } from './installations.ts'
 import type { FolderSnapshot } from './snapshot.ts'
-import { keptEnvWarning } from './version-review.ts'
+import { keptFileWarning } from './version-review.ts'
 
 /** The patterns that some machines have in common. Their order matters, because of `!`. */
 export interface Exclusion {
@@ -46,13 +46,13 @@ export function unknownExclusionWarnings(
   ]
 }
 
-/** Warns of each `.env` that machines have from their version, and that this one lacks. */
-export function keptEnvWarnings(
+/** Warns of each file that machines keep from their version, and that this one lacks. */
+export function keptFileWarnings(
   machines: readonly MachineRecord[],
   { manifest, facts }: FolderSnapshot,
   data: readonly string[],
 ): string[] {
-  const names = new Set(machines.flatMap(({ value }) => value.envFiles ?? []))
+  const names = new Set(machines.flatMap(({ value }) => value.keptFiles ?? []))
   if (names.size === 0) return []
   const { files, links } = decodeManifest(manifest)
   for (const { name } of [...files, ...links]) names.delete(name)
@@ -61,8 +61,8 @@ export function keptEnvWarnings(
   const shared = new Set(data.map((path) => path.replace(/\/$/, '')))
   return [...names].flatMap((name) => {
     if (excluded.has(name, false) || isWithin(name, shared)) return []
-    const keepers = machines.filter(({ value }) => value.envFiles?.includes(name))
-    return keptEnvWarning(name, namesOf(keepers.map(({ peer }) => peer)))
+    const keepers = machines.filter(({ value }) => value.keptFiles?.includes(name))
+    return keptFileWarning(name, namesOf(keepers.map(({ peer }) => peer)))
   })
 }
 

@@ -9,6 +9,7 @@ import type { FileStore } from '../../files/file-store.ts'
 import type { Snapshot, Sources } from '../../files/source-reader.ts'
 import { type Listing, SourceTree } from '../../files/source-tree.ts'
 import { UsageError } from '../../kit.ts'
+import { ignoredFiles } from './ignored-files.ts'
 import type { DeployOptions } from './options.ts'
 import { withPackages } from './packages.ts'
 import { withRunnableScripts } from './scripts.ts'
@@ -58,7 +59,8 @@ export async function takeSnapshot(
 
   // Without packages, the modes travel as they are, if this computer has any.
   const keepsModes = !packages && store.disk.path.sep === '/'
-  const facts = keepsModes ? { ...options.facts } : withPrivate(store, own, options.facts)
+  const stated = { ignored: await ignoredFiles(store, folder, own), ...options.facts }
+  const facts = keepsModes ? stated : withPrivate(store, own, stated)
   const runnable = keepsModes ? listing : await withRunnableScripts(store, listing)
   const reading = await sources.read(withFacts(runnable, name, facts), options)
   const refuseChange = (changed: string | undefined): void => {

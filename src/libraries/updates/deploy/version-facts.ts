@@ -21,6 +21,7 @@ import { UsageError } from '../../kit.ts'
 const DUTIES: Readonly<Record<keyof VersionFacts, string>> = {
   exclude: "keep the machine's own files at excluded paths",
   private: 'hide private files from other users',
+  ignored: 'keep git-ignored files when a later version lacks them',
   withoutNode: 'judge a program by its node',
   native: 'use native packages that are built on the machine',
   optionalAddons: 'accept an optional addon if that is for another processor',

@@ -4,6 +4,7 @@ import { leavingLinks } from '../../../../protocol/files/symlink-safety.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { type Listing, type SourceEntry, SourceTree } from '../../files/source-tree.ts'
 import { UsageError } from '../../kit.ts'
+import { ignoredFiles } from './ignored-files.ts'
 import type { DeployOptions } from './options.ts'
 import { withPackages } from './packages.ts'
 import { withRunnableScripts } from './scripts.ts'
@@ -74,7 +75,10 @@ export async function listInstalled(
     signal,
   })
   const runnable = await withRunnableScripts(store, packed)
-  const stated = facts && withPrivate(store, own, facts)
+  const stated = facts && {
+    ignored: await ignoredFiles(store, folder, own),
+    ...withPrivate(store, own, facts),
+  }
   const entries = [...withFacts(runnable, store.nameOf(folder), stated).values()]
   const all = (kind: SourceEntry['kind']): SourceEntry[] =>
     entries.filter((entry) => entry.kind === kind)

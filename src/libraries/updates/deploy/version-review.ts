@@ -1,7 +1,12 @@
 // Finds what the user should know before a version leaves this computer.
 
 import ignore from 'ignore'
-import { innerName, isEnvFile, isInPackages } from '../../../../protocol/updates/project-files.ts'
+import {
+  innerName,
+  isEnvFile,
+  isEnvTemplate,
+  isInPackages,
+} from '../../../../protocol/updates/project-files.ts'
 import { missWarning } from '../../files/exclude-patterns.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { type Listing, SourceTree } from '../../files/source-tree.ts'
@@ -12,8 +17,8 @@ import { isAboutPackages, withPackages } from './packages.ts'
 
 /** The options of reviewVersion(). */
 export interface ReviewOptions extends Pick<DeployOptions, 'exclude' | 'signal'> {
-  /** The `.env` files that the machine has from its active version, relative to the folder. */
-  readonly envFiles?: readonly string[] | undefined
+  /** The `.env` and git-ignored files of the machine's active version, relative to the folder. */
+  readonly keptFiles?: readonly string[] | undefined
   /** The patterns that `exclude` replaces. */
   readonly formerExclude?: readonly string[] | undefined
 }
@@ -22,7 +27,7 @@ export interface ReviewOptions extends Pick<DeployOptions, 'exclude' | 'signal'>
 export const REVIEW_OPTIONS: OptionNames<ReviewOptions> = {
   exclude: true,
   signal: true,
-  envFiles: true,
+  keptFiles: true,
   formerExclude: true,
 }
 
@@ -34,7 +39,7 @@ export interface VersionReview {
   readonly exposed: readonly string[]
   /** About patterns that leave out nothing, or may not mean what they seem to. */
   readonly patternWarnings: readonly string[]
-  /** About `.git` and `.env` files that the version ships, and `.env` files that it lacks. */
+  /** About `.git` and `.env` files that the version ships, and `keptFiles` that it lacks. */
   readonly warnings: readonly string[]
 }
 
@@ -44,7 +49,7 @@ export async function reviewFolder(
   folder: string,
   options: ReviewOptions,
 ): Promise<VersionReview> {
-  const { envFiles = [], formerExclude, signal } = options
+  const { keptFiles = [], formerExclude, signal } = options
   const tree = new SourceTree(store, [folder], options.exclude)
   const own = await tree.list(signal)
   const exclude = tree.portablePatterns()
@@ -53,16 +58,16 @@ export async function reviewFolder(
     : own
 
   const excluded = new ExcludedPaths(exclude)
-  const kept = envFiles
+  const kept = keptFiles
     .map((name) => `${store.nameOf(folder)}/${name}`)
-    .filter((name) => isEnvFile(name) && !own.has(name) && !excluded.has(name, false))
+    .filter((name) => !isEnvTemplate(name) && !own.has(name) && !excluded.has(name, false))
   return {
     exclude,
     exposed: [...own.keys()].filter((name) => !former.has(name) && !isInPackages(name)).sort(),
     patternWarnings: await patternWarningsOf(store, tree, own, { folder, signal }),
     warnings: [
       ...shippingWarnings(own),
-      ...kept.map((name) => keptEnvWarning(name, 'the machine')),
+      ...kept.map((name) => keptFileWarning(name, 'the machine')),
     ],
   }
 }
@@ -107,12 +112,12 @@ export function shippingWarnings(listing: Listing): string[] {
       return `this ships ${name}, with the history of the project: leave it out with --exclude .git`
     }
     if (kind === 'folder' || !isEnvFile(name)) return []
-    return `this ships ${name}, which may hold secrets: to let each machine keep its own, run lyre install with --exclude ${innerName(name)}`
+    return `this ships ${name}, which may hold secrets: to leave it out, run lyre install with --exclude ${innerName(name)}. If it was written or changed on a machine, that file stays in use until you delete it there`
   })
   return warnings.sort()
 }
 
-/** The warning about a `.env` that an earlier version has brought, and that this one lacks. */
-export function keptEnvWarning(name: string, machines: string): string {
+/** The warning about a file that an earlier version has brought, and that this one lacks. */
+export function keptFileWarning(name: string, machines: string): string {
   return `${name} stays on ${machines}, although this version lacks it: if it is no longer needed, delete it there`
 }

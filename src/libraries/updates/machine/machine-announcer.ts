@@ -18,7 +18,7 @@ import {
   type Stop,
 } from '../../../../protocol/files/machine-status.ts'
 import { KNOWN_FACTS } from '../../../../protocol/updates/facts.ts'
-import { isEnvFile } from '../../../../protocol/updates/project-files.ts'
+import { isKeptFile } from '../../../../protocol/updates/project-files.ts'
 import { isUnauthorized } from '../../../../protocol/updates/update-choice.ts'
 import {
   idOf,
@@ -37,7 +37,7 @@ type Size = Omit<KeptVersion, 'at'>
 /** What is announced of a manifest. */
 interface Summary {
   readonly size: Size
-  readonly envFiles: readonly string[]
+  readonly keptFiles: readonly string[]
 }
 
 /** The dependencies of a MachineAnnouncer. */
@@ -141,7 +141,7 @@ export class MachineAnnouncer {
       data: state.data,
       floor: hub.signatures.floorOf(state.name, 'update', state.proofs),
       obeys: KNOWN_FACTS,
-      envFiles: unlessEmpty(this.#summaries.get(state.current?.id ?? '')?.envFiles ?? []),
+      keptFiles: unlessEmpty(this.#summaries.get(state.current?.id ?? '')?.keptFiles ?? []),
     })
     const announced = { key: machineKey(this.#place, group), text: JSON.stringify(value) }
     if (announced.text === this.#announced?.text) return
@@ -163,11 +163,14 @@ export class MachineAnnouncer {
     if (encoded === undefined) return undefined
     const manifest = decodeManifest(encoded)
     const size = { id: version.id, ...sizeOf(manifest.files) }
-    const envFiles = manifest.files.map(({ name }) => name).filter(isEnvFile)
-    if (manifest.isPlain) return { size, envFiles }
+    const ignored = await this.#versions.originals.ignoredIn(version)
+    const keptFiles = manifest.files
+      .map(({ name }) => name)
+      .filter((name) => isKeptFile(name, ignored))
+    if (manifest.isPlain) return { size, keptFiles }
     const plain = plainManifestIn(encoded)
     const id = bytesToId(this.#context.store.hash(plain))
-    return { size: { ...size, plain: { id, ...sizeOf(decodeManifest(plain).files) } }, envFiles }
+    return { size: { ...size, plain: { id, ...sizeOf(decodeManifest(plain).files) } }, keptFiles }
   }
 }
 

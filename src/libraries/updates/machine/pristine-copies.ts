@@ -47,6 +47,14 @@ export class Originals {
     this.#root = root
   }
 
+  /** The fact `ignored` of a version. Damaged originals have none, so that an update can go on. */
+  async ignoredIn(version: Version | undefined): Promise<Set<string>> {
+    const encoded = version && (await this.#readManifest(version))
+    if (version === undefined || encoded === undefined) return new Set()
+    const reading = factsIn(this.#root.store, this.folderOf(version), decodeManifest(encoded))
+    return new Set((await reading.catch(() => undefined))?.ignored)
+  }
+
   folderOf(version: Version): string {
     return this.#root.at(`${nameOf(version)}.original`)
   }

@@ -443,6 +443,7 @@ export class ReleaseFolders {
       manifest: incoming.manifest,
       builds: await findBuilds(this.#root, originals, incoming.manifest),
       outgoing,
+      ignored: await this.#versions.originals.ignoredIn(state.current),
       data,
       named: incoming.data ?? release?.data,
       notData: release?.notData,

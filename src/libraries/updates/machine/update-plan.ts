@@ -3,7 +3,7 @@
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import { PieceTable } from '../../../../protocol/files/piece-table.ts'
-import { isEnvFile } from '../../../../protocol/updates/project-files.ts'
+import { isEnvFile, isKeptFile } from '../../../../protocol/updates/project-files.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { isWithin } from '../../files/receiving/name-checks.ts'
 import { type EntryState, fileStateOf } from '../../files/receiving/write-record.ts'
@@ -23,6 +23,8 @@ export interface PlanInput {
   readonly manifest: Manifest
   readonly builds: NativeBuilds
   readonly outgoing: ReleaseFolder
+  /** The fact `ignored` of the outgoing version. */
+  readonly ignored: ReadonlySet<string>
   /** The data paths in the stored state. */
   readonly data: readonly string[]
   /** The data paths that the incoming release declares. */
@@ -40,7 +42,7 @@ export interface PlanInput {
 
 /** How the release folder of a version differs from its originals. */
 export interface Plan extends Pick<PlanInput, 'excluded' | 'privateFiles'> {
-  /** All entries of the version, except those at excluded paths. */
+  /** All entries of the version, except those at excluded paths, and each inherited `.env`. */
   readonly shipped: readonly EntryState[]
   /** The shipped entries that are written into the new release folder. */
   readonly written: readonly EntryState[]
@@ -48,7 +50,10 @@ export interface Plan extends Pick<PlanInput, 'excluded' | 'privateFiles'> {
   readonly former: ReadonlyMap<string, Ownership>
   /** The local entries of the outgoing release folder, which a rollback to it restores. */
   readonly locals: readonly string[]
-  /** Locally changed files and links that the new version does not change. They are copied into the new release folder. */
+  /**
+   * Locally changed files and links that the new version does not change, and the machine's own
+   * `.env` files that it ships too. They are copied into the new release folder.
+   */
   readonly copied: readonly LocalEntry[]
   /**
    * The shipped entries that move along: those at paths that are now excluded, and locally changed
@@ -114,14 +119,14 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
         if (listed.isAbove(name)) paths.push(name)
         else if (inherits || isOwnEnvFile(outgoing, name)) carried.push(name)
       }
-    } else if (!renewed.has(name)) {
+    } else if (!renewed.has(name) || winsOver(state, local, input)) {
       if (await canCopy(store, outgoing, local)) copied.push(local)
       else moved.push(name)
     } else if ((await outgoing.inspector.compare(state, {})).verdict === 'blocked') {
       if (!yields) inTheWay.push(name)
-    } else if (isChanged && !isOwnEnvFile(outgoing, name)) same.push(name)
+    } else if (isChanged) same.push(name)
   }
-  const envFiles = droppedEnvFiles(input, entries, wanted).filter((name) => !known.has(name))
+  const keptFiles = droppedKeptFiles(input, entries, wanted).filter((name) => !known.has(name))
   const data = new DataPaths(paths)
   const taken = new Set([...copied.map(({ name }) => name), ...moved])
   const written = shipped.filter(
@@ -129,18 +134,18 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
       !data.has(name) && !isWithin(name, taken) && !moved.includes(databaseOf(name) ?? ''),
   )
   return {
-    shipped,
+    shipped: [...shipped, ...inheritedStates(outgoing, keptFiles.filter(isEnvFile), wanted)],
     written,
     former: entries,
     locals: locals.map(({ name }) => name),
     copied,
-    moved: [...moved, ...envFiles, ...newlyExcluded(input, entries)],
+    moved: [...moved, ...keptFiles, ...newlyExcluded(input, entries)],
     same,
     inTheWay,
     before,
     data,
     shared: new DataPaths([...before.paths, ...paths]),
-    carried: new DataPaths([...carried, ...envFiles]),
+    carried: new DataPaths([...carried, ...keptFiles]),
     excluded,
     privateFiles,
   }
@@ -161,9 +166,31 @@ function isOwnEnvFile(outgoing: ReleaseFolder, name: string): boolean {
   return isEnvFile(name) && !outgoing.isShipped(name)
 }
 
-/** The `.env` files that only the outgoing version ships. A clone of the project lacks them. */
-function droppedEnvFiles(
-  { outgoing, excluded, isShared }: PlanInput,
+/** Whether a local entry stays in place of a shipped one. Only a `.env` does. */
+function winsOver(shipped: EntryState, local: LocalEntry, { isShared }: PlanInput): boolean {
+  if (isShared || shipped.kind === 'folder' || local.stats.isDirectory()) return false
+  return isEnvFile(local.name)
+}
+
+/**
+ * What the outgoing write record says of these files and their folders. With that, a later update
+ * can tell them from files that were written on the machine.
+ */
+function inheritedStates(
+  { record }: ReleaseFolder,
+  files: readonly string[],
+  wanted: ReadonlyMap<string, EntryState>,
+): EntryState[] {
+  const folders = [...new Set(files.flatMap(foldersAbove))].filter((name) => !wanted.has(name))
+  return [
+    ...folders.flatMap((name) => record.statesOf(name, 'folder')),
+    ...files.flatMap((name) => record.statesOf(name, 'file')),
+  ]
+}
+
+/** The kept files that only the outgoing version ships. A clone of the project lacks them. */
+function droppedKeptFiles(
+  { outgoing, ignored, excluded, isShared }: PlanInput,
   entries: Plan['former'],
   wanted: ReadonlyMap<string, EntryState>,
 ): string[] {
@@ -172,7 +199,7 @@ function droppedEnvFiles(
     !wanted.has(name) &&
     foldersAbove(name).every((one) => (wanted.get(one)?.kind ?? 'folder') === 'folder')
   return [...entries.keys()]
-    .filter((name) => isEnvFile(name) && entries.get(name)?.kind === 'file')
+    .filter((name) => isKeptFile(name, ignored) && entries.get(name)?.kind === 'file')
     .filter((name) => outgoing.isShipped(name) && !excluded.has(name, false) && hasRoom(name))
 }
 

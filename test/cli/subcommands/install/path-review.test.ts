@@ -3,7 +3,7 @@
 import fs from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { shippedEnvFiles } from '../../../../cli/subcommands/install/machine/env-files.ts'
+import { keptFilesOf } from '../../../../cli/subcommands/install/machine/kept-files.ts'
 import { APPS, Machine } from '../../../../cli/subcommands/install/machine/machine.ts'
 import { writePieces } from '../../../../cli/subcommands/install/machine/received-files.ts'
 import { reviewPaths } from '../../../../cli/subcommands/install/path-review.ts'
@@ -16,7 +16,7 @@ t.test('new patterns replace the saved ones, and only they have to match', async
     const warnings: string[] = []
     const warn = (text: string) => void warnings.push(text)
     const context = { folder, flags: { exclude }, io: new AbortController(), warn }
-    const patterns = await reviewPaths(context, { settings: { exclude: saved }, envFiles: [] })
+    const patterns = await reviewPaths(context, { settings: { exclude: saved }, keptFiles: [] })
     return { patterns, warnings }
   }
   t.same(await review(['app/.env', 'absent']), { patterns: ['/.env', 'absent'], warnings: [] })
@@ -35,11 +35,18 @@ t.test('new patterns replace the saved ones, and only they have to match', async
 t.test('a machine names each .env that is as its version brought it', NEEDS_LINKS, async (t) => {
   const root = t.testdir({ app: { '.env': '', '.env.example': '', web: { '.env.local': '' } } })
   const machine = new Machine({ root } as never)
-  t.same(shippedEnvFiles(machine, 'app'), [])
+  t.same(keptFilesOf(machine, 'app'), [])
   await installVersion(join(root, 'app'), { to: machine.at(APPS), group: 'G' })
   for (const name of ['.env', '.env.own'])
     fs.writeFileSync(machine.at(`${APPS}/app/${name}`), 'A=1')
-  t.same(shippedEnvFiles(machine, 'app'), ['.env.example', 'web/.env.local'])
+  t.same(keptFilesOf(machine, 'app'), ['.env.example', 'web/.env.local'])
+})
+
+t.test('a machine names the git-ignored files of its version', NEEDS_LINKS, async (t) => {
+  const root = t.testdir({ app: { '.lyre-facts.json': '{"ignored":["a"]}', a: '', b: '' } })
+  const machine = new Machine({ root } as never)
+  await installVersion(join(root, 'app'), { to: machine.at(APPS), group: 'G' })
+  t.same(keptFilesOf(machine, 'app'), ['a'])
 })
 
 t.test('other users cannot enter the staging folder', NEEDS_MODES, async (t) => {

@@ -289,17 +289,17 @@ t.test('a shipped entry wins over a carried one, unless its version fails', asyn
 
 t.test('a carried entry comes back with a version that does not ship its name', async (t) => {
   const machine = await withFirst()
-  machine.write('app/.env')
+  machine.write('app/settings')
   const plain = await machine.publish({ main: 'two' })
   await machine.install(plain, [])
-  await machine.update({ main: 'three', '.env': 'shipped' }, [])
+  await machine.update({ main: 'three', settings: 'shipped' }, [])
   await machine.update({ main: 'broken' }, [])
-  t.equal(machine.read('app/.env'), 'shipped')
+  t.equal(machine.read('app/settings'), 'shipped')
   const seen = []
-  machine.options.trial = () => seen.push(machine.read('app/.env'))
+  machine.options.trial = () => seen.push(machine.read('app/settings'))
   const { putAside } = await machine.install(plain, [])
   await machine.update({ main: 'four' }, [])
-  t.same([seen, putAside], [['app/.env', 'app/.env'], []])
+  t.same([seen, putAside], [['app/settings', 'app/settings'], []])
 })
 
 t.test('a relative link in the data reaches the visible version', async (t) => {

@@ -131,4 +131,41 @@ t.test('a shipped .env stays until a version ships another one', async (t) => {
   t.same(read(), ['four', 'first', 'web'])
   await site.deploy({ main: 'five', '.env': 'second' })
   t.same(read(), ['five', 'second', 'web'])
+  await site.deploy({ main: 'six', 'web/.env': 'third' })
+  t.same(read(), ['six', 'second', 'third'])
+})
+
+for (const [how, files] of Object.entries({ written: {}, changed: { '.env': 'first' } })) {
+  t.test(`no version replaces a .env that was ${how} on the machine`, async (t) => {
+    const machine = await createMachine({ overwrite: true })
+    await machine.open()
+    const first = await machine.publish({ main: 'one', ...files })
+    await machine.install(first, [])
+    machine.write('app/.env')
+    const read = () => ['app/main', 'app/.env'].map(machine.read)
+
+    await machine.update({ main: 'undone', '.env': 'undone' }, [])
+    await machine.install(first, [])
+    t.same(read(), ['one', 'app/.env'])
+    for (const main of ['broken', 'two', 'three']) {
+      await machine.update({ main, '.env': main }, [])
+      t.same(read(), [main === 'broken' ? 'one' : main, 'app/.env'])
+    }
+    await machine.update({ main: 'clone' }, [])
+    t.same(read(), ['clone', 'app/.env'])
+  })
+}
+
+t.test('a git-ignored file stays through deploys from a clone', async (t) => {
+  const site = await createSite(['a'])
+  const read = () => ['main', 'config.json', 'old.json'].map((name) => site.read('a', name))
+  const gitignore = { '.gitignore': 'config.json' }
+  await site.deploy({ main: 'one', ...gitignore, 'config.json': 'first', 'old.json': '' })
+  await site.deploy('broken')
+  t.match(await warningsOf(site, 'two'), [/app\/config.json stays on a,/])
+  await site.deploy('three')
+  t.same(read(), ['three', 'first', undefined])
+  await site.deploy({ main: 'four', ...gitignore, 'config.json': 'second' })
+  await site.deploy('five')
+  t.same(read(), ['five', 'second', undefined])
 })

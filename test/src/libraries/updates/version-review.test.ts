@@ -29,9 +29,9 @@ t.test('a review makes patterns portable, and names those that leave out nothing
 
 t.test('a review warns of a .env that is neither shipped again nor excluded', async (t) => {
   const folder = join(t.testdir({ app: { main: '' } }), 'app')
-  const envFiles = ['.env.example', '.env']
-  t.match((await reviewVersion(folder, { envFiles })).warnings, [/app\/.env stays/])
-  t.same((await reviewVersion(folder, { envFiles, exclude: envFiles })).warnings, [])
+  const keptFiles = ['.env.example', '.env']
+  t.match((await reviewVersion(folder, { keptFiles })).warnings, [/app\/.env stays/])
+  t.same((await reviewVersion(folder, { keptFiles, exclude: keptFiles })).warnings, [])
 })
 
 t.test('on Windows, a backslash separates folders unless it is an escape', async (t) => {
@@ -105,4 +105,31 @@ t.test('an installation keeps a .env that its version no longer ships', NEEDS_MO
   fs.rmSync(join(root, 'app/.env'))
   await install()
   t.equal(fs.readFileSync(join(root, 'opt/app/.env'), 'utf8'), 'secret')
+})
+
+t.test('an installation ships its .env only to a machine without one', NEEDS_MODES, async (t) => {
+  const root = t.testdir({ app: { '.env': 'laptop' }, opt: { app: { '.env': 'own' } } })
+  const install = () => installVersion(join(root, 'app'), { to: join(root, 'opt'), group: 'G' })
+  const path = join(root, 'opt/app/.env')
+  await install()
+  t.equal(fs.readFileSync(path, 'utf8'), 'own')
+  fs.rmSync(path)
+  await install()
+  t.equal(fs.readFileSync(path, 'utf8'), 'laptop')
+})
+
+t.test('a version names its git-ignored files, except code and whole folders', async (t) => {
+  const root = t.testdir({
+    '.git': {},
+    '.gitignore': '/app/config.json\r\n*.pem\n*.js\n*.log\ndist/\napp/out/*\n',
+    app: {
+      ...{ 'config.json': '', 'key.pem': '', 'main.js': '', 'debug.log': '', tracked: '' },
+      dist: { 'a.pem': '' },
+      out: { 'a.json': '' },
+      web: { '.gitignore': 'token\n!ca.pem', token: '', 'ca.pem': '' },
+    },
+  })
+  const entries = await listVersion(join(root, 'app'), { facts: {} })
+  const facts = entries.find(({ name }) => name === '.lyre-facts.json')
+  t.has(facts, { text: '{"ignored":["config.json","key.pem","web/token"]}\n' })
 })

@@ -1,25 +1,27 @@
-// Finds the `.env` files that a machine has from its active version.
+// Finds the files of a machine's active version that stay if the next version lacks them.
 
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { APPS, type Machine } from './machine.ts'
 
 /**
- * The `.env*` files that are still as the active version has brought them, relative to the
- * application's folder.
+ * The `.env` and git-ignored files that are still as the active version has brought them, relative
+ * to the application's folder.
  */
-export function shippedEnvFiles(machine: Machine, app: string): string[] {
+export function keptFilesOf(machine: Machine, app: string): string[] {
   const link = machine.at(`${APPS}/${app}`)
   if (!existsSync(link)) return []
   const active = dirname(realpathSync(link))
   const originals = `${active}.original`
   if (!existsSync(join(originals, app))) return []
 
+  const ignored = ignoredIn(join(originals, app))
   const find = (folder: string): string[] =>
     readdirSync(join(originals, folder), { withFileTypes: true }).flatMap((entry) => {
       const name = `${folder}/${entry.name}`
       if (entry.isDirectory()) return entry.name === 'node_modules' ? [] : find(name)
-      return entry.isFile() && entry.name.startsWith('.env') ? name : []
+      const isKept = /^\.env(?:\.|$)/.test(entry.name) || ignored.has(relative(app, name))
+      return entry.isFile() && isKept ? name : []
     })
   const isUnchanged = (name: string): boolean => {
     const path = join(active, name)
@@ -30,4 +32,13 @@ export function shippedEnvFiles(machine: Machine, app: string): string[] {
   return find(app)
     .filter(isUnchanged)
     .map((name) => relative(app, name))
+}
+
+/** The fact `ignored` of the version in a folder. */
+function ignoredIn(folder: string): Set<unknown> {
+  try {
+    return new Set(JSON.parse(readFileSync(join(folder, '.lyre-facts.json'), 'utf8')).ignored)
+  } catch {
+    return new Set()
+  }
 }
