@@ -312,15 +312,14 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'sends too few beacons',
     breaks: ['I13'],
-    make: () => {
-      const late = (name: string, byMs: number) =>
-        wrap(BeaconDiscovery.prototype, name, (original, _self, [now]) => {
-          const at = original(...((now === undefined ? [] : [now + byMs]) as never[])) as number
-          return now === undefined ? at - byMs : at
-        })
-      const restores = [late('handleTimeout', -500), late('pollTimeout', -500)]
-      return all(...restores)
-    },
+    make: () =>
+      all(
+        wrap(BeaconDiscovery.prototype, 'pollTimeout', (original) => (original() as number) + 500),
+        // Subtracting the delay again could round below the due time, and the timer would spin.
+        wrap(BeaconDiscovery.prototype, 'handleTimeout', (original, self, [now]) =>
+          now >= (self as BeaconDiscovery).pollTimeout() ? original(now) : undefined,
+        ),
+      ),
   },
   {
     name: 'does not see some peers',
