@@ -203,7 +203,7 @@ function show({ lyre, print, printJson }: Visit, survey: Survey): void {
 
 function showDoubts(
   { lyre, warn }: Visit,
-  { doubts }: Survey,
+  { doubts, nodes }: Survey,
   { missing, leftOut = [] }: NodeSearch,
   waitMs: number,
 ): void {
@@ -212,11 +212,18 @@ function showDoubts(
   if (names.length > 0) warn(`left out ${listNames(names)}: ${FIREWALL_ADVICE}`)
   if (doubts.length === 0) return
 
-  const unmet = [...missing, ...lyre.diagnostics().peers].filter(isAbsent)
+  // A blocked program accepts no connection, and the table already says what to do about it.
+  const reports = nodes.flatMap(({ problems }) => problems)
+  const blocked = missing.filter(({ name }) =>
+    reports.some(({ code, subject }) => code === 'program-blocked' && subject === name),
+  )
+  const unmet = [...missing, ...lyre.diagnostics().peers]
+    .filter(isAbsent)
+    .filter(({ uuid }) => !blocked.some((peer) => peer.uuid === uuid))
   const hints: string[] = []
   if (lyre.peers().length === 0) hints.push(...hintsOfSearch(lyre))
   else if (unmet.some(isUnconnected)) hints.push(FIREWALL_ADVICE)
-  else if (waitMs < 30_000) hints.push('give it more time: --wait 30s')
+  else if (waitMs < 30_000 && blocked.length === 0) hints.push('give it more time: --wait 30s')
   warn([`this may be incomplete: ${sanitize(doubts.join('; '))}`, ...hints].join('\n  '))
 }
 

@@ -60,6 +60,13 @@ t.test('status names the firewall if it cannot connect to a program', async (t) 
   t.notMatch(errors, /--wait/)
 })
 
+t.test('status blames no firewall for a program that is blocked', async (t) => {
+  const { doors, run, startLaptop } = await start(t)
+  doors[0].report('program-blocked', 'app.service is blocked', { subject: 'panel' })
+  await startLaptop({ name: 'panel' })
+  t.match(await run('status'), { code: 1, errors: /no answer from panel\n$/ })
+})
+
 t.test('the command of another laptop does not fail status, or use up --wait', async (t) => {
   for (const isChat of [false, true]) {
     const { run, startLaptop } = await start(t)
