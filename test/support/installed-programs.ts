@@ -48,7 +48,8 @@ export function createPi(t, first: Behaviour, changes: Changes = {}) {
     const [verb] = args
     if (verb === 'kill' || verb === 'restart') pi.commands.push(verb)
     if (verb === 'restart') pi.start()
-    const shown = `MainPID=${pid}\nSubState=${pi.isStopped ? 'dead' : 'running'}`
+    const state = pi.seconds - startedAt >= running.crashesAt ? 'auto-restart' : 'running'
+    const shown = `MainPID=${pid}\nSubState=${pi.isStopped ? 'dead' : state}`
     return { isOk: true, errors: '', output: verb === 'show' ? shown : (running.output ?? '') }
   }
 

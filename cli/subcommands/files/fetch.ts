@@ -191,7 +191,7 @@ function fetch(
     })
     try {
       await lyre.start({ signal })
-      if (installed !== undefined) monitorPrograms(lyre, installed, print)
+      if (installed && atomic) monitorPrograms(lyre, installed, print, atomic)
       else if (settings.monitor !== undefined)
         monitor(lyre, settings.monitor, childVariablesOf(variables, settings.state))
       if (settings.watch) {

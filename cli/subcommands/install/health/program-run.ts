@@ -14,6 +14,8 @@ export class ProgramRun {
   readonly pid: number
   /** Whether the unit was stopped on purpose. */
   readonly isStopped: boolean
+  /** Whether the program has ended by itself, and systemd waits to start it again. */
+  readonly hasCrashed: boolean
   readonly #machine: Machine
   readonly #properties: ReadonlyMap<string, string>
   readonly #startedAt: number | undefined
@@ -30,6 +32,7 @@ export class ProgramRun {
     this.unit = unit
     this.pid = Number(properties.get('MainPID') ?? 0)
     this.isStopped = properties.get('SubState') === 'dead'
+    this.hasCrashed = properties.get('SubState') === 'auto-restart'
     this.#machine = machine
     this.#properties = properties
     this.#startedAt = startOf(machine, this.pid)

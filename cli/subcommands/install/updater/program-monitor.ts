@@ -27,6 +27,9 @@ const BLOCKED_MS = 8_000
 const RECOVERED_MS = 20_000
 /** How long a program has to keep ending, because an update and its rollback restart it too. */
 const FAILING_MS = 60_000
+/** This many crashes within this time are a crash loop, as for `peer-restarting`. */
+const LOOP_CRASHES = 3
+const LOOP_MS = 600_000
 /** How long `lyre status` shows a restart. */
 const RESTART_SHOWN_MS = 3_600_000
 /** After a pause of the whole machine, a program needs a moment for its next heartbeat. */
@@ -40,6 +43,7 @@ export function monitorPrograms(
   lyre: Reporter,
   installed: InstalledApp,
   print: (line: string) => void,
+  updates: { readonly isOnTrial: boolean },
 ): void {
   const { app, settings } = installed
   const monitors = settings.programs.map(
@@ -49,7 +53,7 @@ export function monitorPrograms(
 
   const round = async (): Promise<void> => {
     const reports: Report[] = []
-    for (const monitor of monitors) reports.push(...(await monitor.poll()))
+    for (const monitor of monitors) reports.push(...(await monitor.poll(updates.isOnTrial)))
 
     const former = endings
     endings = new Map(
@@ -77,6 +81,8 @@ class ProgramMonitor {
   #run: ProgramRun | undefined
   #searchAt = 0
   #faultCount = 0
+  /** The last crashes since the program was deployed or restarted on purpose. */
+  #crashTimes: readonly number[] = []
   #crash: Event | undefined
   #restart: Event | undefined
 
@@ -87,7 +93,8 @@ class ProgramMonitor {
   }
 
   /** @returns what is wrong now. */
-  async poll(): Promise<Report[]> {
+  async poll(isOnTrial: boolean): Promise<Report[]> {
+    if (isOnTrial) this.#crashTimes = []
     const now = uptimeMsOf(this.#installed.machine)
     const run = await this.#follow(now)
     const seen = run.observe()
@@ -105,16 +112,29 @@ class ProgramMonitor {
     this.#searchAt = now + SEARCH_MS
     this.#faultCount = 0
     this.#run = await ProgramRun.find(this.#installed.machine, unit)
+    if (!former?.hasCrashed)
+      this.#crashTimes = this.#run.hasCrashed ? [...this.#crashTimes, now].slice(-LOOP_CRASHES) : []
+
     if (this.#run.isStopped) this.#crash = undefined
     else if (former !== undefined) {
       // Tabs can read problems, so show no output besides the location.
       const location = ownLocationIn(await former.output())
       const where = location === undefined ? '' : `, and fails at ${location}`
       const text = `${unit} does not keep running${where}: see why with lyre output`
-      const report: Report = ['monitor-failed', text, { subject: unit, afterMs: FAILING_MS }]
-      this.#crash = { report, endsAt: now + RECOVERED_MS }
+
+      // The slower a crash loop is, the longer a program has to run to prove that it is over.
+      const loopMs = this.#crashLoopMs(now)
+      const afterMs = loopMs < FAILING_MS ? FAILING_MS : 0
+      const report: Report = ['monitor-failed', text, { subject: unit, afterMs }]
+      this.#crash = { report, endsAt: now + Math.max(RECOVERED_MS, loopMs) }
     }
     return this.#run
+  }
+
+  /** The time that the last crashes have taken, or 0 if they are no crash loop. */
+  #crashLoopMs(now: number): number {
+    const ms = now - (this.#crashTimes.at(-LOOP_CRASHES) ?? now)
+    return ms <= LOOP_MS ? ms : 0
   }
 
   async #judge(run: ProgramRun, seen: Observation): Promise<Report[]> {

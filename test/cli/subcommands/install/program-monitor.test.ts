@@ -10,7 +10,7 @@ import { createPi } from '../../../support/installed-programs.ts'
 import { NEEDS_PROC } from '../../../support/platform.ts'
 
 /** @returns a function that lets seconds pass, and returns the problems then. */
-function watch(pi): (seconds: number) => Promise<string> {
+function watch(pi, isOnTrial = false): (seconds: number) => Promise<string> {
   const problems = new Map<string, string>()
   let round: () => Promise<void>
   const lyre = {
@@ -22,7 +22,7 @@ function watch(pi): (seconds: number) => Promise<string> {
       return () => problems.delete(code)
     },
   }
-  monitorPrograms(lyre as never, pi.installed, () => {})
+  monitorPrograms(lyre as never, pi.installed, () => {}, { isOnTrial })
   return async (seconds) => {
     for (let count = 0; count < seconds; count++) await pi.pause(1_000).then(round)
     return [...problems.values()].join('\n')
@@ -43,6 +43,20 @@ t.test('a program that crashes is a problem, and a stopped one is none', NEEDS_P
   t.equal(await after(20), '')
   pi.isStopped = true
   t.equal(await after(6), '')
+})
+
+t.test('a slow crash loop is a lasting problem, unlike restarts', NEEDS_PROC, async (t) => {
+  const afterThreeRuns = async (behaviour, isOnTrial = false) => {
+    const pi = createPi(t, behaviour)
+    const after = watch(pi, isOnTrial)
+    for (let count = 0; count < 3; count++) await after(35).then(pi.start)
+    pi.version = {}
+    pi.start()
+    return [await after(40), await after(45)]
+  }
+  t.match(await afterThreeRuns({ crashesAt: 30 }), [/^monitor-failed/, /^$/])
+  t.same(await afterThreeRuns({}), ['', ''])
+  t.same(await afterThreeRuns({ crashesAt: 30 }, true), ['', ''], 'or failed deploys')
 })
 
 t.test('a blocked node is reported by its name, and left alone', NEEDS_PROC, async (t) => {
