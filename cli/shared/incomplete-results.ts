@@ -1,6 +1,6 @@
 // Reports that a result is incomplete because some nodes have not answered.
 
-import type { Peer, Synced } from '../../src/index.ts'
+import type { Peer, StatusWatch, Synced } from '../../src/index.ts'
 import { sanitize } from '../terminal/control-characters.ts'
 import { listNames } from './event-formatter.ts'
 import { comparePeers } from './sort-order.ts'
@@ -30,4 +30,20 @@ export function describeMissing({ missing }: Synced): string {
   }
   const names = missing.toSorted(comparePeers).map(({ name }) => name)
   return `this may be incomplete: no answer from ${sanitize(listNames(names))}`
+}
+
+/**
+ * The nodes that peers miss, according to the statuses that have arrived so far.
+ * @param severities `warning` stands for nodes without a state folder, such as updaters.
+ */
+export function missingNames(
+  statuses: StatusWatch,
+  severities: readonly string[] = ['problem'],
+): string[] {
+  const list = statuses.list()
+  const names = list
+    .flatMap(({ problems }) => problems)
+    .filter(({ code, severity }) => code === 'peer-missing' && severities.includes(severity))
+    .map(({ subject }) => subject)
+  return [...new Set(names)].filter((name) => !list.some(({ peer }) => peer.name === name)).sort()
 }

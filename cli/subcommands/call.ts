@@ -10,7 +10,7 @@ import type { JsonLine } from '../../json/event-lines.ts'
 import { GrowingBytes } from '../../json/growing-bytes.ts'
 import { JSON_BYTES_MAX, LINE_BYTES_MAX, parseJson } from '../../json/json-reader.ts'
 import { encodeJson, piecesOf } from '../../json/json-writer.ts'
-import { type Peer, type StatusWatch, TimeoutError, UsageError } from '../../src/index.ts'
+import { type Peer, TimeoutError, UsageError } from '../../src/index.ts'
 import {
   all,
   CallError,
@@ -33,7 +33,7 @@ import {
   withName,
   withNetwork,
 } from '../shared/flags.ts'
-import { describeMissing } from '../shared/incomplete-results.ts'
+import { describeMissing, missingNames } from '../shared/incomplete-results.ts'
 import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-limit.ts'
 import { findPeer, withPeer } from '../shared/peer-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
@@ -269,16 +269,6 @@ async function callAll(
     warn(sanitize(`${who} missing, and may serve ${service}: see lyre status`))
   }
   return code
-}
-
-/** The installed nodes that peers miss, according to the statuses that have arrived so far. */
-function missingNames(statuses: StatusWatch): string[] {
-  const list = statuses.list()
-  const names = list
-    .flatMap(({ problems }) => problems)
-    .filter(({ code, severity }) => code === 'peer-missing' && severity === 'problem')
-    .map(({ subject }) => subject)
-  return [...new Set(names)].filter((name) => !list.some(({ peer }) => peer.name === name)).sort()
 }
 
 function reportFailure(

@@ -165,6 +165,7 @@ function run(
               onProgress: reading.onProgress,
             })
       report.end(rollout, true)
+      if (settings.expect === undefined) report.warnOfAbsent(rollout)
       return 0
     } catch (error) {
       if (error instanceof RolloutError) report.end(error.rollout, false)

@@ -4,10 +4,12 @@ import type { JsonLine } from '../../../json/event-lines.ts'
 import type { Peer, StatusWatch } from '../../../src/index.ts'
 import type { Rollout, RolloutMachine } from '../../../src/libraries/files/index.ts'
 import { pluralize } from '../../shared/event-formatter.ts'
+import { missingNames } from '../../shared/incomplete-results.ts'
 import { addressOf, vanishedBeside } from '../../shared/program-nodes.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { formatSize, ProgressBar } from '../../terminal/transfer-progress.ts'
+import { isOnMachine, machineOf } from '../programs/targets.ts'
 import { listOf, shortOf, tableOfMachines } from './formatting.ts'
 import { VolatileMachines } from './volatile-machines.ts'
 
@@ -20,6 +22,8 @@ export class RolloutReport {
   readonly #isWithoutNode: boolean
   readonly #watch: StatusWatch
   readonly #volatile: VolatileMachines
+  /** The uuids of the machines on which a program was down when their trial began. */
+  readonly #downBefore = new Set<string>()
   #last: Rollout | undefined
   /** The peers from before the first machine had its turn. */
   #peersBefore: readonly Peer[] = []
@@ -89,6 +93,7 @@ export class RolloutReport {
     }
     if (!this.#isWithoutNode) this.#warnOfVanished(machines)
     this.#warnOfLoops(machines)
+    this.#warnOfDownBefore(machines)
     for (const [text, names] of this.#volatile.among(machines)) {
       warn(`on ${listOf(names)}, ${sanitize(text)} there`)
       printJson({ event: 'warning', time: Date.now(), code: 'disk-volatile', text, names })
@@ -112,6 +117,33 @@ export class RolloutReport {
       this.#visit.warn(
         'no further machine gets this version: deploy again, or roll back with --back',
       )
+  }
+
+  /** Names the machines that peers miss. Nobody knows whether they are in the group. */
+  warnOfAbsent({ machines }: Rollout): void {
+    const absent = missingNames(this.#watch, ['problem', 'warning']).filter(
+      (name) => !machines.some(({ peer }) => isOnMachine(name, peer.name)),
+    )
+    const names = [...new Set(absent.map(machineOf))]
+    if (names.length === 0) return
+    this.#visit.warn(
+      `${listOf(names)} ${names.length === 1 ? 'is' : 'are'} missing, and may still need this version: see lyre status, or wait with --expect`,
+    )
+  }
+
+  #hasProgramDown({ uuid }: RolloutMachine['peer']): boolean {
+    const status = this.#watch.list().find(({ peer }) => peer.uuid === uuid)
+    return status?.problems.some(({ code }) => code === 'monitor-failed') ?? false
+  }
+
+  #warnOfDownBefore(machines: readonly RolloutMachine[]): void {
+    const down = machines.filter(
+      ({ peer, state }) => state === 'failed' && this.#downBefore.has(peer.uuid),
+    )
+    if (down.length === 0) return
+    this.#visit.warn(
+      `a program on ${namesOf(down)} was already down before this deploy, and fails each version until it runs: see why with lyre output. To update the other machines first, shut down ${namesOf(down)} and deploy again`,
+    )
   }
 
   /** A check may pass although the program hangs. Without a check, nothing has waited for the program's start. */
@@ -171,8 +203,10 @@ export class RolloutReport {
       )
     else if (reason !== undefined)
       print(`${name}${state === 'failed' ? ' failed' : ''}: ${sanitize(reason)}`)
-    else if (state === 'trying') print(`${name} is trying the version`)
-    else if (state === 'done' && !former?.startsWith('["done"'))
+    else if (state === 'trying') {
+      print(`${name} is trying the version`)
+      if (this.#hasProgramDown(peer)) this.#downBefore.add(peer.uuid)
+    } else if (state === 'done' && !former?.startsWith('["done"'))
       print(
         `${name} has passed (${machines.filter((one) => one.state === 'done').length} of ${total})`,
       )

@@ -12,6 +12,7 @@ import type { ProgramVisit } from './program-visit.ts'
 import {
   isOnMachine,
   labelOf,
+  machineOf,
   matchesProgram,
   type RemoteProgram,
   selectsMachine,
@@ -155,10 +156,6 @@ async function reportAbsent(visit: ProgramVisit, synced: Synced): Promise<void> 
     if (isNeeded) visit.fail(why, machine)
     else visit.warn(sanitize(why))
   }
-}
-
-function machineOf(name: string): string {
-  return name.replace(/\/.*/s, '')
 }
 
 function placeOf({ group }: ProgramVisit): string {

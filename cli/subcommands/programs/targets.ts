@@ -47,3 +47,7 @@ export function selectsMachine({ targets, group }: Selection, peer: Peer): boole
 export function selectsProgram({ targets }: Selection, program: RemoteProgram): boolean {
   return targets.length === 0 || targets.some((target) => matchesProgram(target, program))
 }
+
+export function machineOf(name: string): string {
+  return name.replace(/\/.*/s, '')
+}
