@@ -32,7 +32,12 @@ import { APPS, INSTALLATIONS, KEYS, NETWORK_KEY } from './machine/machine.ts'
 import { stateOf, unitOf, updatesUnitOf } from './machine/systemd-units.ts'
 import { buildOn, describeBuilds } from './native-step.ts'
 import { reviewPaths } from './path-review.ts'
-import { checkLyreTravels, envFileWarnings, inheritSettings } from './project-check.ts'
+import {
+  checkLyreTravels,
+  envFileWarnings,
+  inheritSettings,
+  secondCopyWarnings,
+} from './project-check.ts'
 import {
   type Changes,
   commandOf,
@@ -106,6 +111,7 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
 
   if (flags.settingsOnly) await checkActiveVersion(setup, findings, settings)
   const code = flags.settingsOnly ? undefined : await planCode(setup, findings, settings)
+  for (const warning of secondCopyWarnings(setup, findings.packagesByApp)) warn(warning)
   for (const warning of networkWarnings(setup, settings)) warn(warning)
   for (const warning of stateWarnings(app, findings.settings, settings)) warn(warning)
   if (flags.replace && findings.units.length === 0) {
@@ -238,6 +244,7 @@ async function switchOver(
 
     print('installed; waiting until the services have started')
     await verify(setup, settings.name ?? hostName, settings)
+    if (settings.restartBlockedMs) await warnOfUnwatched(setup, settings)
     rollout.hasPassedProbation ||= isRunning
   } catch (error) {
     if (io.signal.aborted) {
@@ -250,6 +257,13 @@ async function switchOver(
     }
     throw isRunning ? new ReinstallError((error as Error).message) : error
   }
+}
+
+/** Only the heartbeats of a node show that a program is blocked. */
+async function warnOfUnwatched({ target, app, warn }: Setup, settings: Settings): Promise<void> {
+  const units = settings.programs.map((one) => unitOf(app, one))
+  for (const unit of await target.withoutNode(units))
+    warn(`--restart-blocked does nothing for ${unit} until it starts a node with startLyre()`)
 }
 
 /** Removes the installation from one machine. @throws Error like install(). */

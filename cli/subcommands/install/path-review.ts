@@ -37,7 +37,7 @@ export async function reviewPaths(
   const dropped = saved.filter((one) => !exclude.includes(one) && !review.exclude.includes(one))
   if (dropped.length > 0 && review.exposed.length > 0) {
     const lines = [
-      `nothing is installed, because --exclude replaces all earlier patterns, so ${review.exposed[0]} of this computer would replace the machine's`,
+      `nothing is installed, because --exclude replaces all earlier patterns, so ${review.exposed[0]} of this computer would be shipped, and may replace the machine's`,
       `To keep the earlier patterns, use: ${flagsFor([...saved, ...exclude])}`,
       `To drop ${dropped.join(', ')}, use: --exclude= ${flagsFor(exclude)}`,
     ]

@@ -82,3 +82,17 @@ export function envFileWarnings({ app, folder }: Pick<Project, 'app' | 'folder'>
     `${path} stays on this computer, because it is outside ${folder}: if the programs need its variables, add --env NAME=VALUE, or write ${APPS}/${app}/.env on the machine`,
   ]
 }
+
+/** Warns before a package is installed under a second name, as from a clone in another folder. */
+export function secondCopyWarnings(
+  { app, folder }: Pick<Project, 'app' | 'folder'>,
+  packagesByApp: Findings['packagesByApp'],
+): string[] {
+  const name = findPackageJson(folder)?.name
+  if (name === undefined || Object.hasOwn(packagesByApp, app)) return []
+  const other = Object.keys(packagesByApp).find((one) => packagesByApp[one]?.includes(name))
+  if (other === undefined) return []
+  return [
+    `it already has the package ${name} as ${other}, and ${app} will run beside that, with its own settings and state. To update ${other} instead, undo this with lyre install HOST --app ${folder} --remove, and rename the folder to ${other}`,
+  ]
+}

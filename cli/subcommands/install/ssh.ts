@@ -89,6 +89,7 @@ export async function connect(host: string, options: SshOptions): Promise<Target
     join: remote('join'),
     install: remote('install'),
     settle: remote('settle'),
+    withoutNode: remote('withoutNode'),
     check: remote('check'),
     remove: remote('remove'),
     close,

@@ -27,7 +27,7 @@ export function parseMemoryMax(text: string): number {
 /** The lines with which `lyre install` announces the limits. */
 export function describeLimits({ restartBlockedMs, memoryBytesMax }: Settings): string[] {
   return [
-    ...(restartBlockedMs ? [`is blocked for ${restartBlockedMs / 1_000} s`] : []),
+    ...(restartBlockedMs ? [`has a node and is blocked for ${restartBlockedMs / 1_000} s`] : []),
     ...(memoryBytesMax ? [`uses more than ${formatSize(memoryBytesMax)}`] : []),
   ].map((condition) => `restart a program that ${condition}`)
 }

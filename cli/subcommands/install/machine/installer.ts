@@ -15,6 +15,7 @@ import {
   type PutAside,
 } from '../../../../src/libraries/files/index.ts'
 import type { ProcessIo } from '../../../shared/process-io.ts'
+import { readHeartbeats } from '../health/heartbeats.ts'
 import { saveKeptNodes } from '../health/kept-nodes.ts'
 import { packageOf } from '../lyre-package-files.ts'
 import type { Changes, Settings } from '../settings.ts'
@@ -46,6 +47,7 @@ import { clearDates, type Piece, writePieces } from './received-files.ts'
 import {
   needsCopyOfNode,
   packageNamesOf,
+  packagesByAppOf,
   readSettings,
   variablesOf,
   writeGeneration,
@@ -74,6 +76,8 @@ export interface Findings {
   readonly isRunning: boolean
   /** The name of its package in the active version and at the last installation, if known. */
   readonly packageNames: readonly string[]
+  /** The package names of all installed applications, by application. */
+  readonly packagesByApp: Readonly<Record<string, readonly string[]>>
 }
 
 /** What applies to one run only, unlike the settings. */
@@ -137,6 +141,7 @@ export class Installer {
       units: found.map(({ name, author }) => ({ name, author })),
       isRunning: (await findPrograms(site)).running.length > 0,
       packageNames: packageNamesOf(machine, app, settings.packageName),
+      packagesByApp: packagesByAppOf(machine),
     }
   }
 
@@ -235,6 +240,11 @@ export class Installer {
     for (const services of this.#services) await services.check()
     const units = this.#machine.list(`${currentOf(this.#app)}/units`)
     return (await this.#services[0]?.journal(units)) ?? ''
+  }
+
+  /** Those of the units in which no node runs now. */
+  async withoutNode(units: readonly string[]): Promise<string[]> {
+    return units.filter((unit) => readHeartbeats(this.#machine, unit).nodes.length === 0)
   }
 
   /** Removes the services and Lyre. The application, its data and the keys stay. */

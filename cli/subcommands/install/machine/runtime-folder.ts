@@ -96,3 +96,17 @@ export function packageNamesOf(machine: Machine, app: string, saved: string | un
   const active = readPackageJson(machine.at(`${APPS}/${app}`))
   return [active?.name, saved].filter((name) => name !== undefined)
 }
+
+/** The package names of each installed application. */
+export function packagesByAppOf(machine: Machine): Record<string, string[]> {
+  const packages: Record<string, string[]> = {}
+  for (const app of machine.list(INSTALLATIONS)) {
+    try {
+      const settings = readSettings(machine, app)
+      if (settings) packages[app] = packageNamesOf(machine, app, settings.packageName)
+    } catch {
+      // A damaged application must not prevent the installation of another.
+    }
+  }
+  return packages
+}

@@ -4,10 +4,13 @@ import {
   mainWarnings,
   refuseOtherPackage,
 } from '../../../../cli/subcommands/install/installed-project.ts'
+import { currentOf, Machine } from '../../../../cli/subcommands/install/machine/machine.ts'
+import { packagesByAppOf } from '../../../../cli/subcommands/install/machine/runtime-folder.ts'
 import {
   checkLyreTravels,
   envFileWarnings,
   inheritSettings,
+  secondCopyWarnings,
 } from '../../../../cli/subcommands/install/project-check.ts'
 import {
   type Changes,
@@ -86,4 +89,17 @@ t.test('a new main file is named, unless the user has chosen another one over it
   t.same(warningsFor({ main: ['new.js'] }), [])
   t.same(warningsFor({ defaultMain: 'new.js' }), [])
   t.same(warningsFor({ programs: [{ name: 'door', command: ['door.js'] }] }), [])
+})
+
+t.test('the first install of a package under a second name warns', async (t) => {
+  const folder = t.testdir({ 'package.json': '{ "name": "bell" }' })
+  const machine = new Machine({ root: folder } as never)
+  const warningsWith = async (app: string, settings: string): Promise<string[]> => {
+    await machine.write(`${currentOf(app)}/settings.json`, settings)
+    return secondCopyWarnings({ app: 'clone', folder }, packagesByAppOf(machine))
+  }
+  t.same(await warningsWith('damaged', '{'), [])
+  t.same(await warningsWith('pump', '{"packageName":"pump"}'), [])
+  t.match(await warningsWith('door', '{"packageName":"bell"}'), [/the package bell as door/])
+  t.same(await warningsWith('clone', '{"packageName":"bell"}'), [])
 })
