@@ -12,6 +12,7 @@ import {
   copyOwner,
   databaseOf,
   foldersAbove,
+  makeFoldersAbove,
   OWNER,
   removeAll,
   USUAL_MODES,
@@ -83,27 +84,32 @@ export async function buildReleaseFolder(
   const folders = plan.written.filter(({ kind }) => kind === 'folder')
   for (const state of folders) await write(state)
   await forEachAtOnce(plan.written.slice(folders.length), write)
+
+  const copy = async (source: ReleaseFolder, name: string): Promise<void> => {
+    const from = source.pathOf(name)
+    const to = releaseFolder.pathOf(name)
+    const former = await disk.lstat(from)
+    if (!former.isFile()) return await disk.symlink(await disk.readlink(from), to)
+    await copyFile(store, from, to)
+    const modifiedAt = Math.floor(former.mtimeMs)
+    await finish({ name, kind: 'file', modifiedAt }, former, former.mode & 0o7777)
+  }
   const copies = new Map<string, unknown>()
-  for (const { name, stats: former } of plan.copied) {
-    const [from, to] = [outgoing.pathOf(name), releaseFolder.pathOf(name)]
-    if (former.isFile()) {
-      await copyFile(store, from, to)
-      const modifiedAt = Math.floor(former.mtimeMs)
-      await finish({ name, kind: 'file', modifiedAt }, former, former.mode & 0o7777)
-    } else await disk.symlink(await disk.readlink(from), to)
+  for (const { name } of plan.copied) {
+    await copy(outgoing, name)
     copies.set(name, await releaseFolder.contentOf(name))
   }
+  if (plan.earlier !== undefined) {
+    for (const name of plan.restored) {
+      await makeFoldersAbove(disk, folder, name, plan.earlier.folder)
+      await copy(plan.earlier, name)
+    }
+  }
+
   await forEachAtOnce(folders, ({ name, modifiedAt }) =>
     attributes.set(releaseFolder.pathOf(name), { modifiedAt }),
   )
-  for (const state of plan.shipped) {
-    const mode = state.mode ?? outgoing.record.modeOf(state.name, state.kind)
-    releaseFolder.record.settle(mode === state.mode ? state : { ...state, mode })
-  }
-  for (const name of outgoing.record.names()) {
-    if (isWithin(name, leftOut)) releaseFolder.record.adopt(outgoing.record, name)
-  }
-  await releaseFolder.record.save()
+  await saveRecord(releaseFolder, { plan, outgoing, leftOut })
   await plan.privateFiles.protect(disk, releaseFolder, plan.shipped)
   await ReleaseFolder.writeCopies(store, folder, copies)
   for (const [path, mode] of [...lateModes].reverse()) {
@@ -174,4 +180,19 @@ function modeOf(
   // Changed content must not inherit the setuid and setgid bits of the old file.
   const isSame = kind === 'folder' || states.some((one) => one.content === content)
   return (isOurs ? published : mode) | (isSame ? former.mode & SPECIAL : 0)
+}
+
+/** Saves the write record of a new release folder. */
+async function saveRecord(
+  releaseFolder: ReleaseFolder,
+  { plan, outgoing, leftOut }: Omit<BuildInput, 'originals'>,
+): Promise<void> {
+  for (const state of plan.shipped) {
+    const mode = state.mode ?? outgoing.record.modeOf(state.name, state.kind)
+    releaseFolder.record.settle(mode === state.mode ? state : { ...state, mode })
+  }
+  for (const name of outgoing.record.names()) {
+    if (isWithin(name, leftOut)) releaseFolder.record.adopt(outgoing.record, name)
+  }
+  await releaseFolder.record.save()
 }

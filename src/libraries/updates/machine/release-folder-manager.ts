@@ -3,6 +3,7 @@
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { decodeManifest, type Manifest, seriesOf } from '../../../../protocol/files/files.ts'
+import { ROLLBACK_PREFIX } from '../../../../protocol/files/releases.ts'
 import { isEnvFile } from '../../../../protocol/updates/project-files.ts'
 import {
   carriesAll,
@@ -439,10 +440,12 @@ export class ReleaseFolders {
     const facts = await factsIn(this.#root.store, originals, incoming.manifest)
     // The machine's own patterns also count, because the publisher may not have heard of them.
     const own = installation?.name === state.name ? installation.exclude : undefined
+    const isBack = release?.mark.startsWith(ROLLBACK_PREFIX) && (await this.has(incoming.version))
     return await planReleaseFolder(this.#root.store, {
       manifest: incoming.manifest,
       builds: await findBuilds(this.#root, originals, incoming.manifest),
       outgoing,
+      earlier: isBack ? await this.#releaseFolderOf(nameOf(incoming.version)) : undefined,
       ignored: await this.#versions.originals.ignoredIn(state.current),
       data,
       named: incoming.data ?? release?.data,

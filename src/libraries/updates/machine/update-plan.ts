@@ -23,6 +23,8 @@ export interface PlanInput {
   readonly manifest: Manifest
   readonly builds: NativeBuilds
   readonly outgoing: ReleaseFolder
+  /** In a rollback, the release folder that the incoming version had before. */
+  readonly earlier: ReleaseFolder | undefined
   /** The fact `ignored` of the outgoing version. */
   readonly ignored: ReadonlySet<string>
   /** The data paths in the stored state. */
@@ -41,7 +43,7 @@ export interface PlanInput {
 }
 
 /** How the release folder of a version differs from its originals. */
-export interface Plan extends Pick<PlanInput, 'excluded' | 'privateFiles'> {
+export interface Plan extends Pick<PlanInput, 'earlier' | 'excluded' | 'privateFiles'> {
   /** All entries of the version, except those at excluded paths, and each inherited `.env`. */
   readonly shipped: readonly EntryState[]
   /** The shipped entries that are written into the new release folder. */
@@ -60,6 +62,8 @@ export interface Plan extends Pick<PlanInput, 'excluded' | 'privateFiles'> {
    * databases and folders that the new version does not change, whose copy could be corrupt.
    */
   readonly moved: readonly string[]
+  /** The kept files that are copied from `earlier`. */
+  readonly restored: readonly string[]
   /** Local entries whose content already equals that in the new version. */
   readonly same: readonly string[]
   /** Local entries that the version would replace. */
@@ -75,7 +79,7 @@ export interface Plan extends Pick<PlanInput, 'excluded' | 'privateFiles'> {
 
 /** Compares the outgoing release folder with its write record, and with the incoming version. */
 export async function planReleaseFolder(store: FileStore, input: PlanInput): Promise<Plan> {
-  const { manifest, outgoing, inherits, excluded, privateFiles } = input
+  const { manifest, outgoing, earlier, inherits, excluded, privateFiles } = input
   const published = withBuilds(statesOf(store, manifest, outgoing), input.builds.links).filter(
     ({ name, kind }) => !excluded.hasShipped(name, kind === 'folder'),
   )
@@ -126,7 +130,8 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
       if (!yields) inTheWay.push(name)
     } else if (isChanged) same.push(name)
   }
-  const keptFiles = droppedKeptFiles(input, entries, wanted).filter((name) => !known.has(name))
+  const dropped = droppedKeptFiles(input, entries, wanted).filter((name) => !known.has(name))
+  const { keptFiles, restored, inherited } = await keepOrRestore(input, dropped, wanted)
   const data = new DataPaths(paths)
   const taken = new Set([...copied.map(({ name }) => name), ...moved])
   const written = shipped.filter(
@@ -134,11 +139,13 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
       !data.has(name) && !isWithin(name, taken) && !moved.includes(databaseOf(name) ?? ''),
   )
   return {
-    shipped: [...shipped, ...inheritedStates(outgoing, keptFiles.filter(isEnvFile), wanted)],
+    shipped: [...shipped, ...inherited],
     written,
     former: entries,
     locals: locals.map(({ name }) => name),
     copied,
+    earlier,
+    restored,
     moved: [...moved, ...keptFiles, ...newlyExcluded(input, entries)],
     same,
     inTheWay,
@@ -173,7 +180,7 @@ function winsOver(shipped: EntryState, local: LocalEntry, { isShared }: PlanInpu
 }
 
 /**
- * What the outgoing write record says of these files and their folders. With that, a later update
+ * What a write record says of these files and their folders. With that, a later update
  * can tell them from files that were written on the machine.
  */
 function inheritedStates(
@@ -201,6 +208,28 @@ function droppedKeptFiles(
   return [...entries.keys()]
     .filter((name) => isKeptFile(name, ignored) && entries.get(name)?.kind === 'file')
     .filter((name) => outgoing.isShipped(name) && !excluded.has(name, false) && hasRoom(name))
+}
+
+/**
+ * Which dropped files move along. A rollback gives a version those that it had before: each is
+ * still in its folder, has moved along since, or returns from the backup folder.
+ */
+async function keepOrRestore(
+  { outgoing, earlier }: PlanInput,
+  dropped: readonly string[],
+  wanted: ReadonlyMap<string, EntryState>,
+): Promise<{ keptFiles: string[]; restored: string[]; inherited: EntryState[] }> {
+  const keptFiles: string[] = []
+  const restored: string[] = []
+  for (const name of dropped) {
+    if (earlier === undefined || !(await outgoing.isUnchanged(name))) keptFiles.push(name)
+    else if ((await earlier.inspector.stat(name))?.kind === 'file') restored.push(name)
+    else if (earlier.isShipped(name)) keptFiles.push(name)
+  }
+
+  const inherited = inheritedStates(outgoing, keptFiles.filter(isEnvFile), wanted)
+  if (earlier !== undefined) inherited.push(...inheritedStates(earlier, restored, wanted))
+  return { keptFiles, restored, inherited }
 }
 
 /** The outermost entries that the outgoing version has brought, and that are now the machine's. */

@@ -169,3 +169,37 @@ t.test('a git-ignored file stays through deploys from a clone', async (t) => {
   await site.deploy('five')
   t.same(read(), ['five', 'second', undefined])
 })
+
+t.test('a rollback restores the kept files that its version had inherited', async (t) => {
+  const site = await createSite(['a'])
+  const names = ['.env', 'web/.env', 'config.json']
+  const read = () => names.map((name) => site.read('a', name)).join()
+  const ship = (main: string) => {
+    const files = Object.fromEntries(names.map((name) => [name, main]))
+    return site.deploy({ main, '.gitignore': 'config.json', ...files })
+  }
+  await ship('live')
+  await site.deploy('clone')
+  await ship('dev')
+  t.equal(read(), 'dev,dev,dev')
+  await site.deploy(undefined)
+  t.equal(read(), 'live,live,live')
+  await site.deploy('another clone')
+  await site.deploy(undefined)
+  t.equal(read(), 'live,live,live', 'they stay')
+  await ship('new')
+  t.equal(read(), 'new,new,new', 'until a version ships them')
+})
+
+t.test('a rollback removes the kept files that only the undone version has brought', async (t) => {
+  const site = await createSite(['a'])
+  const read = () => ['.env', '.env.local', 'mock.json'].map((name) => site.read('a', name))
+  await site.deploy('one')
+  site.simulation.disk(site.nodes.a).writeFile('/opt/app/.env', 'own')
+  const files = { '.env': 'own', '.env.local': 'dev', 'mock.json': 'dev' }
+  await site.deploy({ main: 'two', '.gitignore': 'mock.json', ...files })
+  await site.deploy(undefined)
+  t.same(read(), ['own', undefined, undefined])
+  await site.deploy('three')
+  t.same(read(), ['own', undefined, undefined])
+})
