@@ -12,7 +12,7 @@ import { FleetView } from '../../files/fleet-view.ts'
 import type { FilesHub } from '../../files/hub.ts'
 import type { Holding } from '../../files/served-version.ts'
 import { VersionOrder } from '../../files/version-order.ts'
-import { awaitAnswers, type ResettableTimer, type Scope } from '../../kit.ts'
+import { awaitAnswers, type Lyre, type ResettableTimer, type Scope } from '../../kit.ts'
 import { DeployHistory } from './deploy-history.ts'
 import { type Rollout, RolloutError, type RolloutMachine, type RolloutOptions } from './options.ts'
 import { isCalled, isOpen, RolloutTable } from './rollout-table.ts'
@@ -29,6 +29,8 @@ export const WAIT_MS = 600_000
 const DISK_MS = 2_000
 /** Changes that come within this time are handled together. */
 const STEP_MS = 50
+/** The problems with which an updater reports a program that is down. */
+const DOWN: readonly string[] = ['monitor-failed', 'program-blocked']
 
 /** What is deployed. */
 export interface Content extends Pick<Holding, 'key' | 'manifest' | 'release'> {
@@ -53,6 +55,7 @@ export class Deployment {
   readonly #rolloutTable: RolloutTable
   readonly #fleet: FleetView
   readonly #versionOrder: VersionOrder
+  readonly #statuses: ReturnType<Lyre['watchStatus']>
   readonly #timer: ResettableTimer
   #holding: Holding & Pick<Content, 'value'>
   /** The JSON of the last rollout passed to `onRollout`. #changedAt is the time of its last change. */
@@ -88,6 +91,8 @@ export class Deployment {
       isTrusted,
     })
     this.#versionOrder = new VersionOrder(hub)
+    this.#statuses = scope.lyre.watchStatus()
+    scope.own(() => this.#statuses.close())
     this.#timer = scope.timer(() => this.#step())
     this.#fleet = new FleetView(hub, () => ({
       key,
@@ -153,6 +158,14 @@ export class Deployment {
     return (this.#options.expect ?? []).filter(
       (one) => !machines.some(({ peer }) => this.#isCalled(peer, one)),
     )
+  }
+
+  /** The uuids of the machines whose programs are down. */
+  get #broken(): Set<string> {
+    const broken = this.#statuses
+      .list()
+      .filter(({ problems }) => problems.some(({ code }) => DOWN.includes(code)))
+    return new Set(broken.map(({ peer }) => peer.uuid))
   }
 
   #step(): void {
@@ -257,7 +270,7 @@ export class Deployment {
     const hasAnswers =
       this.#hasWaited(now) || (this.#knowsMachines(now) && !rolloutTable.awaitsAnswers)
     if (goesOn && (hasAnswers || (rolloutTable.hasPassed && !rolloutTable.awaitsAnswers)))
-      rolloutTable.advance()
+      rolloutTable.advance(this.#broken)
     const isDue = goesOn && release.stage === 'staged' && rolloutTable.isFinished
     if (isDue && (rolloutTable.hasPassed || this.#isUnstaged(now))) enter('open')
     const value = { ...named, release, turn: goesOn ? rolloutTable.turn : [] }

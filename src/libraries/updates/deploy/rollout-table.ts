@@ -148,12 +148,17 @@ export class RolloutTable {
     this.#others = fleet.filter(({ peer }) => !this.#places.has(placeOf(peer))).map(otherOf)
   }
 
-  /** Begins the next batch if the last one has passed. The first batch is a single machine, the canary. */
-  advance(): void {
+  /**
+   * Begins the next batch if the last one has passed. The first batch is one machine, the canary.
+   * @param broken the uuids of the machines whose programs are down already.
+   */
+  advance(broken: ReadonlySet<string>): void {
     if (this.#busy.some(({ turn }) => turn === 'given')) return
-    const waiting = this.#eligible.filter(
+    const candidates = this.#eligible.filter(
       (row) => row.isHere && row.hasAnswered && row.state === 'waiting' && !row.turn,
     )
+    const waiting = this.#postponeBroken(candidates, broken)
+
     // Success on a machine with weaker tests (no trial or check) proves nothing for machines with stronger ones.
     const needed = waiting.reduce((most, { testStrength }) => Math.max(most, testStrength), 0)
     const isProven = this.#all.some(
@@ -166,6 +171,15 @@ export class RolloutTable {
       row.turn = 'given'
       row.countAtTurn = this.#count
     }
+  }
+
+  /** A broken machine may fail with any version, which would stop the rollout for all others. */
+  #postponeBroken(waiting: Row[], broken: ReadonlySet<string>): Row[] {
+    const healthy = waiting.filter(({ peer }) => !broken.has(peer.uuid))
+    const hasFiles = (row: Row): boolean => row.hasFiles
+    // In a rollback, only a broken machine may have the files for the others.
+    const lacksSource = !this.hasPassed && waiting.some(hasFiles) && !healthy.some(hasFiles)
+    return healthy.length === 0 || lacksSource ? waiting : healthy
   }
 
   /** Merges the rows of a machine that came back with a new address or name, recognized by its name or by progress without a turn. */

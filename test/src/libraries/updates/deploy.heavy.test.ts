@@ -45,6 +45,14 @@ t.test(
   },
 )
 
+t.test('a machine whose program is down goes last, so it holds up no other', async (t) => {
+  const site = await createSite(['a', 'b', 'c'])
+  await site.deploy('one')
+  site.nodes.a.report('monitor-failed', 'its sensor is gone')
+  t.match((await site.deploy('not a')).message, /reached 2 of 3 machines.*failed on a/)
+  t.same(site.texts(), ['one', 'not a', 'not a'])
+})
+
 t.test('a machine can be expected by its host name in the domain .local', async (t) => {
   const site = await createSite(['a'])
   const error = await site.deploy('one', { expect: ['a.local', 'b.local'] })
