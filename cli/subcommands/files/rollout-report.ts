@@ -142,7 +142,7 @@ export class RolloutReport {
     )
     if (down.length === 0) return
     this.#visit.warn(
-      `a program on ${namesOf(down)} was already down before this deploy, and fails each version until it runs: see why with lyre output. To update the other machines first, shut down ${namesOf(down)} and deploy the folder with the version that you want`,
+      `a program on ${namesOf(down)} was already down before this deploy, and fails each version until it runs: see why with lyre output, repair it, and deploy the folder with the version that you want`,
     )
   }
 
