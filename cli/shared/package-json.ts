@@ -8,6 +8,9 @@ export interface PackageJson {
   readonly folder: string
   readonly name: string | undefined
   readonly main: string | undefined
+  readonly version: string | undefined
+  /** The wanted range of each production package. */
+  readonly dependencies: ReadonlyMap<string, unknown>
   readonly devDependencies: readonly string[]
 }
 
@@ -15,11 +18,15 @@ export interface PackageJson {
 export function readPackageJson(folder: string): PackageJson | undefined {
   try {
     const text = readFileSync(join(folder, 'package.json'), 'utf8')
-    const { name, main, devDependencies } = JSON.parse(text.replace(/^\uFEFF/, ''))
+    const { name, main, version, dependencies, devDependencies } = JSON.parse(
+      text.replace(/^\uFEFF/, ''),
+    )
     return {
       folder,
       name: typeof name === 'string' ? name : undefined,
       main: typeof main === 'string' ? main : undefined,
+      version: typeof version === 'string' ? version : undefined,
+      dependencies: new Map(Object.entries(Object(dependencies))),
       devDependencies: Object.keys(Object(devDependencies)),
     }
   } catch {
@@ -33,4 +40,18 @@ export function findPackageJson(folder: string): PackageJson | undefined {
   const found = readPackageJson(path)
   if (found?.name || found?.main || found?.devDependencies.length) return found
   return dirname(path) === path ? undefined : findPackageJson(dirname(path))
+}
+
+/** Warns of packages that are older than package.json allows, as after a `git pull`. */
+export function stalePackageWarnings(folder: string): string[] {
+  const project = findPackageJson(folder)
+  if (project === undefined) return []
+
+  return [...project.dependencies].flatMap(([name, range]) => {
+    const [, least] = /^(?:[~^]|>=)?(\d[\d.]*)$/.exec(String(range)) ?? []
+    const version = readPackageJson(join(project.folder, 'node_modules', name))?.version
+    if (least === undefined || version === undefined) return []
+    if (version.localeCompare(least, 'en', { numeric: true }) >= 0) return []
+    return `this computer has ${name} ${version}, but package.json asks for ${range}: run npm install, and then this command again`
+  })
 }

@@ -14,6 +14,7 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
+import { stalePackageWarnings } from '../../shared/package-json.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
@@ -112,15 +113,11 @@ function run(
   if (folder === undefined && !back)
     throw new UsageError('name the folder to deploy, or add --back')
   checkFileFlags(settings)
-  const programs = folder === undefined || back ? [] : guessPrograms(folder)
+  const warnings = folder === undefined || back ? [] : projectWarnings(folder, settings)
   const options = { want: [], headers: PUBLISHER_HEADERS }
   return visit({ ...settings, name, options }, io, async (visit) => {
     const { lyre, network, signal, print, warn, printError } = visit
-    for (const text of keylessWarnings(folder ?? '', programs)) warn(sanitize(text))
-    for (const file of filesOnLoopback(folder ?? '', programs))
-      warn(
-        `${sanitize(file)} has interface: '127.0.0.1', so other machines will not see it unless LYRE_INTERFACE is set: remove that option`,
-      )
+    for (const text of warnings) warn(sanitize(text))
     lyre.on(
       'warning',
       ({ code, text }) => code === 'offer-failed' && !report.hasBegun && warn(sanitize(text)),
@@ -194,4 +191,17 @@ function checkFileFlags(settings: DeploySettings): void {
   }
   const [flag] = Object.entries(forFiles).find(([, value]) => value !== undefined) ?? []
   if (back && flag !== undefined) throw new UsageError(`--back sends no files: leave out ${flag}`)
+}
+
+/** Names what may go wrong on the machines, as far as the files on this computer show it. */
+function projectWarnings(folder: string, { withoutPackages }: DeploySettings): string[] {
+  const programs = guessPrograms(folder)
+  return [
+    ...keylessWarnings(folder, programs),
+    ...filesOnLoopback(folder, programs).map(
+      (file) =>
+        `${file} has interface: '127.0.0.1', so other machines will not see it unless LYRE_INTERFACE is set: remove that option`,
+    ),
+    ...(withoutPackages ? [] : stalePackageWarnings(folder)),
+  ]
 }

@@ -16,6 +16,7 @@ import {
   keylessWarnings,
 } from '../../shared/app-programs.ts'
 import { pluralize } from '../../shared/event-formatter.ts'
+import { stalePackageWarnings } from '../../shared/package-json.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
 import { formatSize } from '../../terminal/transfer-progress.ts'
@@ -113,6 +114,7 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   const code = flags.settingsOnly ? undefined : await planCode(setup, findings, settings)
   for (const warning of secondCopyWarnings(setup, findings.packagesByApp)) warn(warning)
   for (const warning of networkWarnings(setup, settings)) warn(warning)
+  for (const warning of removalWarnings(saved, settings)) warn(warning)
   for (const warning of stateWarnings(app, findings.settings, settings)) warn(warning)
   if (flags.replace && findings.units.length === 0) {
     warn(
@@ -179,6 +181,7 @@ async function planCode(
   const facts = { ...native.facts, exclude }
   const entries = await listVersion(folder, { exclude, facts, signal })
   checkPrograms(folder, entries, settings)
+  for (const warning of stalePackageWarnings(folder)) warn(warning)
   for (const warning of mainWarnings(folder, programFactsOf(settings))) warn(warning)
   // Node.js also finds a Lyre that the operator has installed above the application.
   const needsLyre = (await target.missing([`${APPS}/node_modules/lyre`])).length > 0
@@ -330,6 +333,17 @@ function loopbackWarnings(folder: string, flags: InstallFlags, settings: Setting
     (file) =>
       `${file} has interface: '127.0.0.1', so no other machine will see it: remove that option, or add --env LYRE_INTERFACE=wlan0`,
   )
+}
+
+/** Operators expect --program to add one, as --env does. */
+function removalWarnings({ programs = [] }: Changes, settings: Settings): string[] {
+  const removed = programs
+    .map(({ name }) => name)
+    .filter((name) => name !== '' && !settings.programs.some((one) => one.name === name))
+  if (removed.length === 0) return []
+  return [
+    `this removes ${removed.join(', ')}, because --program replaces the whole list. Their state stays: to keep them, run this again and name all programs`,
+  ]
 }
 
 /** Names the files that get another state folder, because their program has a new name. */

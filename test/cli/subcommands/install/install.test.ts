@@ -123,6 +123,13 @@ t.test('a program with a new name is told where its state is', async (t) => {
   ])
 })
 
+t.test('a list of programs that leaves out a former one gets a warning', async (t) => {
+  const { plan, warnings } = await createPlanner(t)
+  const programs = [{ name: 'door', command: ['door.js'] }]
+  await plan({ settings: { programs } }, [], { program: [[{ name: 'fan' }]] })
+  t.match(warnings, [/^this removes door, because --program/])
+})
+
 t.test('an interrupted admission goes on, and another machine does not get its name', async (t) => {
   const key = await createNetworkKey()
   const devices = [{ id: 'ab', name: 'pi', roles: ['door'], nodes: [], isContested: false }]
