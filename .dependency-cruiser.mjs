@@ -5,7 +5,7 @@
  * A new folder needs its place here.
  */
 const ORDER = {
-  '': 'protocol < src < json, sim < web < cli < test < tools',
+  '': 'protocol < src < project < json, sim < web < cli < test < tools',
   'protocol/':
     'base < zre < zmtp, channels, feeds, files, leaders, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
   'src/': 'errors.ts + base + host < node < libraries < create.ts < index.ts',
@@ -44,13 +44,14 @@ const IMPORTS_ONLY = {
   [ZEROMQ]: `protocol/ src/host/socket-host.ts src/base/socket-node.ts ${SOCKETS} src/host/system/`,
   [UPDATES]: 'protocol/ src/libraries/kit.ts src/libraries/files/',
   [FILES_ENTRY]: `protocol/ src/host/system/ src/libraries/kit.ts src/libraries/files/ ${UPDATES}`,
+  'project/': 'protocol/ src/errors.ts src/base/ src/node/flag-options.ts',
   'json/': `protocol/base/ src/index.ts ${LIBRARY_ENTRIES}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
   [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/reporting/ src/node/security/ sim/scenarios/files/`,
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
-  'cli/shared/': `src/index.ts ${TEXT_OPTIONS} json/ cli/terminal/`,
+  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} project/ json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
+  'cli/shared/': `src/index.ts ${TEXT_OPTIONS} project/ json/ cli/terminal/`,
   'cli/terminal/': 'src/index.ts json/',
   'test/protocol/': 'protocol/ test/',
 }
@@ -77,6 +78,7 @@ const PACKAGES = {
   'src/node/*.ts': 'eventemitter3 uuid',
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
   [`json/ ${ZEROMQ}`]: 'node:*',
+  'project/': 'node:* jsonc-parser',
   'sim/world/digest.ts sim/world/event-loop-turn.ts': 'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:* esbuild',
   'web/server/': 'node:* mrmime uqr',
@@ -87,7 +89,7 @@ const PACKAGES = {
   'examples/': 'node:* yjs zod',
 }
 
-const SOURCE = 'protocol/ src/ json/ sim/ web/ cli/'
+const SOURCE = 'protocol/ src/ project/ json/ sim/ web/ cli/'
 const OURS = `${SOURCE} test/ tools/ examples/ dist/`
 
 /** Turns paths between spaces into patterns. A `*` stands for one name. */
