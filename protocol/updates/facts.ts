@@ -47,6 +47,18 @@ export interface InstallationFacts {
   readonly packageNames?: readonly string[] | undefined
   /** The project's main file at the time when the installation's main file was chosen. */
   readonly defaultMain?: string | undefined
+  /** The installed programs. A digest is empty if its value may be a secret. */
+  readonly services?:
+    | readonly {
+        readonly name: string
+        /** The digest of its command. */
+        readonly command: string
+        /** The digest of each variable that it gets. */
+        readonly variables: Readonly<Record<string, string>>
+      }[]
+    | undefined
+  /** The privileges and limits of the programs, by their names in the project file. */
+  readonly settings?: Readonly<Record<string, string>> | undefined
 }
 
 /** For each fact, a test of its grammar. */
@@ -69,6 +81,8 @@ const INSTALLATION_GRAMMAR: Grammar<InstallationFacts> = {
   programs: isStringList,
   packageNames: isStringList,
   defaultMain: (value) => typeof value === 'string',
+  services: (value) => Array.isArray(value) && value.every(isService),
+  settings: isStringRecord,
 }
 
 /** The names of the facts of a version that this Lyre knows. */
@@ -129,4 +143,13 @@ function validFields<Facts>(value: unknown, grammar: Grammar<Facts>): Partial<Fa
 
 function isStringList(value: unknown): boolean {
   return Array.isArray(value) && value.every((one) => typeof one === 'string')
+}
+
+function isStringRecord(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && isStringList(Object.values(value))
+}
+
+function isService(value: unknown): boolean {
+  const { name, command, variables } = Object(value)
+  return isStringList([name, command]) && isStringRecord(variables)
 }

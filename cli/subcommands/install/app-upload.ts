@@ -16,8 +16,11 @@ export function checkPrograms(
   settings: Settings,
 ): void {
   for (const program of settings.programs) {
+    if (program.kind === 'lyre') continue
     const [file] = commandOf(program, settings)
     if (file !== undefined && entries.some(({ name }) => name === file)) continue
+    if (program.kind === 'run')
+      throw new Error(`${program.name} runs ${file}, which does not travel: check "exclude"`)
     const flag = program.command === undefined ? '--main' : '--program'
     throw new Error(
       `${folder} has no ${file ?? 'main.mjs, main.js or index.js'}: name the file to run with ${flag}`,

@@ -39,6 +39,7 @@ import {
   inheritSettings,
   secondCopyWarnings,
 } from './project-check.ts'
+import { type Described, settingsOf } from './project-settings.ts'
 import {
   type Changes,
   commandOf,
@@ -57,6 +58,8 @@ export interface Setup {
   readonly app: string
   readonly folder: string
   readonly flags: InstallFlags
+  /** Takes the place of the lasting flags, also of --as, --group, --exclude and --data. */
+  readonly described?: Described | undefined
   readonly io: ProcessIo
   /** The names already taken by earlier machines of this run. */
   readonly names: Set<string>
@@ -80,6 +83,8 @@ export interface Result {
   readonly state: 'ok' | 'written' | 'planned' | 'removed'
   readonly name?: string
   readonly group?: string
+  /** The links of its dashboards. */
+  readonly links?: readonly string[]
 }
 
 const WAIT_MS = 60_000
@@ -98,7 +103,8 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   const saved = inheritSettings(setup, findings)
   const main = findMain(folder)
   const defaultMain = flags.main && (main[0] ?? '')
-  const wanted = merge({ main }, saved, changesOf(flags), { defaultMain })
+  const stated = setup.described && settingsOf(setup.described.project, setup.described.machine)
+  const wanted = merge({ main }, saved, changesOf(flags), { defaultMain }, stated ?? {})
   const admission = planAdmission(flags, membership, findings, wanted.name ?? findings.hostName)
   const exclude = await reviewPaths(setup, findings)
   const settings = { ...wanted, exclude, name: admission.name ?? wanted.name }
@@ -216,7 +222,9 @@ async function checkActiveVersion(
     refuse(`${app} is not installed there`)
   if (settings.group !== findings.settings.group) refuse('a version belongs to its --group')
 
-  const files = settings.programs.map((one) => commandOf(one, settings)[0] ?? 'main.js')
+  const files = settings.programs
+    .filter(({ kind }) => kind !== 'lyre')
+    .map((one) => commandOf(one, settings)[0] ?? 'main.js')
   const [missing] = await target.missing(files.map((file) => `${APPS}/${app}/${file}`))
   if (missing !== undefined) refuse(`these settings need new code, because there is no ${missing}`)
 }

@@ -10,6 +10,16 @@ export interface Program {
   readonly name: string
   /** Its file and arguments. Default: the main file, with the name as its last argument. */
   readonly command?: readonly string[]
+  /** Only a program of the project file has a kind. With `lyre`, `command` is a subcommand. */
+  readonly kind?: 'run' | 'lyre'
+  /** Its own variables, which override those of the machine. */
+  readonly variables?: readonly Variable[]
+  /** The names of the machine's secrets that it gets. */
+  readonly secrets?: readonly string[]
+  /** The secret in the link of a dashboard, unless the user has chosen one. */
+  readonly token?: string
+  /** Whether it keeps the unit and the state folder that it had as the unnamed program. */
+  readonly wasUnnamed?: boolean
 }
 
 /** The installation of one application on one machine. */
@@ -25,6 +35,10 @@ export interface Settings {
   readonly defaultMain?: string | undefined
   readonly programs: readonly Program[]
   readonly variables: readonly Variable[]
+  /** The variables as the project file has stated them. Any other value may be a secret. */
+  readonly publicVariables?: readonly Variable[] | undefined
+  /** The variables that reach only the programs that name them. */
+  readonly secrets?: readonly Variable[] | undefined
   /** The paths that belong to the machine, as in .gitignore. */
   readonly exclude: readonly string[]
   /** Further capabilities of Linux for the programs, such as `CAP_NET_RAW`. */
@@ -32,7 +46,7 @@ export interface Settings {
   /** The updater restarts a program that is blocked for longer than this. 0: never. */
   readonly restartBlockedMs?: number | undefined
   /** The updater restarts a program that uses more memory than this. 0: no limit. */
-  readonly memoryBytesMax?: number | undefined
+  readonly memoryBytesMax?: number | 'auto' | undefined
   /** Whether the programs run as root. */
   readonly isRoot?: boolean | undefined
 }
@@ -42,6 +56,7 @@ export type Variable = readonly [name: string, value: string]
 /** The settings that were given as flags. A variable with an empty value is removed. */
 export type Changes = { readonly [Key in keyof Settings]?: Settings[Key] | undefined }
 
+export const TOKEN_VARIABLE = 'LYRE_WEB_TOKEN'
 export const DEFAULT_GROUP = 'FLEET'
 /** Matches names that need no escaping in a path, a shell or a unit name. */
 export const PLAIN_NAME = /^[A-Za-z\d][\w.-]{0,62}$/
@@ -68,6 +83,8 @@ export function merge(...layers: readonly Changes[]): Settings {
       ...new Map(last('programs')?.map((one) => [one.name, one]) ?? [['', { name: '' }]]).values(),
     ],
     variables: [...variables].filter(([, value]) => value !== ''),
+    publicVariables: last('publicVariables'),
+    secrets: last('secrets'),
     exclude: last('exclude') ?? [],
   }
 }
@@ -79,7 +96,24 @@ export function commandOf({ name, command }: Program, { main }: Settings): reado
 
 /** The files that the programs run. */
 export function filesOf(settings: Settings): string[] {
-  return settings.programs.flatMap((one) => commandOf(one, settings).slice(0, 1))
+  return settings.programs
+    .filter(({ kind }) => kind !== 'lyre')
+    .flatMap((one) => commandOf(one, settings).slice(0, 1))
+}
+
+/** The variables that only this program gets. Later ones win. */
+export function ownVariablesOf(program: Program, { secrets = [] }: Settings): Variable[] {
+  const { variables = [], token } = program
+  return [
+    ...variables,
+    ...secrets.filter(([name]) => program.secrets?.includes(name)),
+    ...(token === undefined ? [] : [[TOKEN_VARIABLE, token] as const]),
+  ]
+}
+
+/** Whether a variable of the machine is known to be no secret. */
+export function isPublic([name, value]: Variable, { publicVariables }: Changes): boolean {
+  return new Map(publicVariables).get(name) === value
 }
 
 /** The facts of an installation that describe its programs. */

@@ -28,6 +28,12 @@ export function parseMemoryMax(text: string): number {
 export function describeLimits({ restartBlockedMs, memoryBytesMax }: Settings): string[] {
   return [
     ...(restartBlockedMs ? [`has a node and is blocked for ${restartBlockedMs / 1_000} s`] : []),
-    ...(memoryBytesMax ? [`uses more than ${formatSize(memoryBytesMax)}`] : []),
+    ...(memoryBytesMax ? [describeMemory(memoryBytesMax)] : []),
   ].map((condition) => `restart a program that ${condition}`)
+}
+
+function describeMemory(bytesMax: number | 'auto'): string {
+  return bytesMax === 'auto'
+    ? "is about to use up the machine's memory"
+    : `uses more than ${formatSize(bytesMax)}`
 }

@@ -31,7 +31,7 @@ export interface Fault {
 
 export function faultOf(seen: Observation, limits: Limits): Fault | undefined {
   const { memoryBytesMax, blockedMs, needsNode } = limits
-  if (memoryBytesMax && seen.memoryBytes > memoryBytesMax) {
+  if (memoryBytesMax && memoryBytesMax !== 'auto' && seen.memoryBytes > memoryBytesMax) {
     const text = `has used ${formatSize(seen.memoryBytes)} of memory, more than --memory-max allows`
     return { kind: 'memory', text }
   }

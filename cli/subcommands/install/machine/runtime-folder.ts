@@ -7,7 +7,7 @@ import { dirname } from 'node:path'
 import { TEXT_OPTIONS } from '../../../../src/node/flag-options.ts'
 import { readPackageJson } from '../../../shared/package-json.ts'
 import { ownFiles } from '../lyre-package-files.ts'
-import type { Settings, Variable } from '../settings.ts'
+import { ownVariablesOf, type Settings, type Variable } from '../settings.ts'
 import { defaultsOf } from './existing-units.ts'
 import { publicKeysOf } from './keys.ts'
 import { APPS, currentOf, DEVICE_KEY, INSTALLATIONS, type Machine, NETWORK_KEY } from './machine.ts'
@@ -17,7 +17,8 @@ import {
   dataScript,
   type Installation,
   joinScript,
-  unitsOf,
+  unitOf,
+  updatesUnitOf,
   variablesFile,
 } from './systemd-units.ts'
 
@@ -76,8 +77,12 @@ export async function writeGeneration(
     SHARED_VARIABLES.includes(name),
   )
   for (const [name, from] of ownFiles(lyre)) await put(`lyre/${name}`, await readFile(from))
-  for (const unit of unitsOf(installation).keys()) await put(`units/${unit}`, '')
-  // Only root may read these two files, because variables may contain passwords.
+  await put(`units/${updatesUnitOf(app)}`, '')
+  // Only root may read the files with variables, because those may contain passwords.
+  for (const program of settings.programs) {
+    const text = variablesFile(ownVariablesOf(program, settings))
+    await put(`units/${unitOf(app, program)}`, text, 0o600)
+  }
   await put('settings.json', `${JSON.stringify(settings, undefined, 2)}\n`, 0o600)
   await put('variables', variablesFile(variables), 0o600)
   await put('data.sh', selectBuildsScript(app) + dataScript(app))

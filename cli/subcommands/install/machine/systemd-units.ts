@@ -19,8 +19,8 @@ export const GENERATED_HEADER =
   '# Written by lyre install, which replaces this file. Add settings with systemctl edit.'
 export const MAIN = 'lyre/dist/src/cli/main.js'
 
-export function unitOf(app: string, { name }: Program): string {
-  return name === '' ? `${app}.service` : `${app}@${name}.service`
+export function unitOf(app: string, { name, wasUnnamed }: Program): string {
+  return name === '' || wasUnnamed ? `${app}.service` : `${app}@${name}.service`
 }
 
 export function updatesUnitOf(app: string): string {
@@ -28,8 +28,8 @@ export function updatesUnitOf(app: string): string {
 }
 
 /** The state folder of a program, relative to /var/lib. */
-export function stateOf(app: string, { name }: Program): string {
-  return name === '' ? app : `${app}/${name}`
+export function stateOf(app: string, { name, wasUnnamed }: Program): string {
+  return name === '' || wasUnnamed ? app : `${app}/${name}`
 }
 
 /** The text of each unit, by name. The updater's unit comes last. */
@@ -42,10 +42,12 @@ export function unitsOf(installation: Installation): Map<string, string> {
 }
 
 function programUnit({ app, settings, groups }: Installation, program: Program): string {
-  const [file, ...args] = commandOf(program, settings)
+  const [file = '', ...args] = commandOf(program, settings)
+  const isCommand = program.kind === 'lyre'
   const state = stateOf(app, program)
   // Use a relative path. The working folder is resolved without symlinks, so process.argv[1] matches the program's real path.
-  const words = [`./${file}`, ...args].map(unitWord)
+  const start = isCommand ? [`${currentOf(app)}/${MAIN}`, file] : [`./${file}`]
+  const words = [...start, ...args].map(unitWord)
   return unit(app, unitOf(app, program), `Lyre program ${state}`, [
     `ExecStartPre=+/bin/sh ${currentOf(app)}/data.sh`,
     `ExecStart=${currentOf(app)}/node --max-semi-space-size=2 ${words.join(' ')}`,
@@ -58,6 +60,8 @@ function programUnit({ app, settings, groups }: Installation, program: Program):
     `StateDirectory=${state}`,
     'StateDirectoryMode=0750',
     `Environment=LYRE_STATE=/var/lib/${state} HOME=/var/lib/${state}`,
+    // Only Lyre gets SIGTERM, because `lyre pipe -- COMMAND` ends its child in order.
+    ...(isCommand ? ['KillMode=mixed'] : []),
   ])
 }
 
@@ -91,6 +95,7 @@ Type=exec
 ${lines.join('\n')}
 EnvironmentFile=-/etc/default/${app}
 EnvironmentFile=${currentOf(app)}/variables
+EnvironmentFile=${currentOf(app)}/units/${name}
 Restart=always
 RestartSec=5
 

@@ -8,6 +8,7 @@ import { currentOf, Machine, runCommand } from '../machine/machine.ts'
 import { nativeTargetOf } from '../machine/package-builds.ts'
 import { packageNamesOf, readSettings } from '../machine/runtime-folder.ts'
 import { merge, programFactsOf, type Settings } from '../settings.ts'
+import { settingsFactsOf } from '../settings-facts.ts'
 
 /** An application on this machine. `unitOf(app, program)` names the unit of each program. */
 export interface InstalledApp {
@@ -51,6 +52,7 @@ export function installationFactsOf({ machine, app, settings }: InstalledApp): I
     exclude: settings.exclude,
     ...nativeTargetOf(machine, app),
     ...programFactsOf(settings),
+    ...settingsFactsOf(settings),
     // A deploy can rename the package while the updater runs.
     get packageNames(): string[] {
       return packageNamesOf(machine, app, settings.packageName)
