@@ -25,6 +25,8 @@ import {
   warnOfUnknownOptions,
 } from '../kit.ts'
 import { runDeploy } from '../updates/deploy/deploy.ts'
+import { withFolderName } from '../updates/deploy/folder-name.ts'
+import { type Installation, searchInstallations } from '../updates/deploy/installations.ts'
 import {
   NATIVE_PLAN_OPTIONS,
   type NativePlan,
@@ -72,6 +74,7 @@ export type { Stage } from '../../../protocol/files/releases.ts'
 export type { Proof } from '../../../protocol/files/signatures.ts'
 export type { InstallationFacts, VersionFacts } from '../../../protocol/updates/facts.ts'
 export type { NativePackage, Platform } from '../../../protocol/updates/native-packages.ts'
+export type { Installation } from '../updates/deploy/installations.ts'
 export type {
   MissingBuild,
   NativePlan,
@@ -212,7 +215,7 @@ export async function deploy(
   refuseUnknownOptions('deploy()', options, DEPLOY_OPTIONS)
   if (typeof folder !== 'string' || folder === '')
     throw new UsageError('deploy() needs the path of a folder')
-  return await runDeploy(storeOf(lyre), lyre, {
+  return await runDeploy(withFolderName(storeOf(lyre), folder, options.folderName), lyre, {
     ...copyOptions(options, DEPLOY_OPTIONS),
     group,
     folder,
@@ -235,6 +238,21 @@ export async function deployBack(
     group,
     folder: undefined,
   })
+}
+
+/**
+ * Finds the machines of a group on which an application is installed. Those with an earlier Lyre
+ * have only `name` and `peer`. This node joins the group.
+ * @throws as `lyre.synced()` does.
+ */
+export function findInstallations(
+  lyre: Lyre,
+  group: string,
+  name: string,
+  options: FindOptions = {},
+): Promise<Found<Installation>> {
+  checkNode(lyre, 'findInstallations()')
+  return searchInstallations(lyre, { group, name }, options)
 }
 
 /**
@@ -297,7 +315,7 @@ export async function signVersion(
   if (typeof folder !== 'string' || folder === '')
     throw new UsageError('signVersion() needs the path of a folder')
   const order = { ...copyOptions(options, SIGN_OPTIONS), group, folder }
-  return await signFolder(storeOf(lyre), lyre, order)
+  return await signFolder(withFolderName(storeOf(lyre), folder, order.folderName), lyre, order)
 }
 
 /** Falls back to this machine's disk if the node's host has none, or if a wrapper of the node does not forward `disk`. */

@@ -55,7 +55,7 @@ const OPENS = {
 const OTHERS =
   `all use servers findServers findFeeds listFeeds saveFeed deploy deployBack findOffers listOffers signVersion
   fence findRoles listRoles vote whileLeader findMaps listMaps readHeldMap forgetMqttNode
-  logStream registerMetrics typedValues`.split(/\s+/)
+  findInstallations logStream registerMetrics typedValues`.split(/\s+/)
 const WITHOUT_NODE =
   'callContext defineService inferService methodOf service installVersion listVersion reviewVersion planNativePackages'.split(
     ' ',

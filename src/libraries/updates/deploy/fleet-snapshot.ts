@@ -63,8 +63,11 @@ export async function snapshotForFleet(
   checkPrograms(installations, snapshot)
 
   const { machines } = new DeployHistory(filesOf(lyre), group, name)
+  const unexpected = exclusions.filter(({ patterns }) =>
+    patterns.some((pattern) => !order.facts?.exclude?.includes(pattern)),
+  )
   const warnings = [
-    ...exclusions.map(describeExclusion),
+    ...unexpected.map(describeExclusion),
     ...snapshot.warnings,
     ...oldUpdaterWarnings(machines, snapshot.facts),
     ...(machinePaths.length === 0 ? unknownExclusionWarnings(machines, asking) : []),

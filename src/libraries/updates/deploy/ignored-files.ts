@@ -57,7 +57,10 @@ async function gitignoresFor(
   const parent = store.disk.path.dirname(folder)
   const git = await store.stat(store.join(folder, '.git')).catch(() => undefined)
   const outer = git || parent === folder ? [] : await gitignoresFor(store, parent, cache)
-  const all = outer.map((one) => ({ ...one, prefix: `${one.prefix}${store.nameOf(folder)}/` }))
+  const all = outer.map((one) => ({
+    ...one,
+    prefix: `${one.prefix}${store.disk.path.basename(folder)}/`,
+  }))
 
   // Like git, go on without a file that cannot be read.
   const text = await store.disk.readFile(store.join(folder, '.gitignore')).then(fromUtf8, () => '')

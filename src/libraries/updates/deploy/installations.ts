@@ -1,14 +1,16 @@
 // Collects what the installed machines of a group announce about one application.
 // Spec: facts.md.
 
+import { FLEET_SUBSCRIPTION } from '../../../../protocol/files/fleet.ts'
+import { asksForPackages } from '../../../../protocol/files/machine-status.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import {
   groupOfInstallation,
   type InstallationFacts,
   readInstallation,
 } from '../../../../protocol/updates/facts.ts'
-import { filesOf } from '../../files/hub.ts'
-import { knownValues, type Lyre } from '../../kit.ts'
+import { checkGroup, filesOf } from '../../files/hub.ts'
+import { type FindOptions, type Found, knownValues, type Lyre } from '../../kit.ts'
 import { isCalled } from './rollout-table.ts'
 
 /** The installation of an application on one machine. */
@@ -24,6 +26,28 @@ export function installationsOf(lyre: Lyre, group: string, name?: string): Insta
     return facts && (name === undefined || facts.name === name) ? { ...facts, peer } : []
   })
   return installations.sort((one, other) => (one.peer.name < other.peer.name ? -1 : 1))
+}
+
+/** Implements findInstallations(). */
+export async function searchInstallations(
+  lyre: Lyre,
+  { group, name }: { readonly group: string; readonly name: string },
+  options: FindOptions,
+): Promise<Found<Installation>> {
+  checkGroup(group)
+  lyre.join(group)
+  const unsubscribe = lyre.want(FLEET_SUBSCRIPTION)
+  try {
+    const found = await lyre.findValues(FLEET_SUBSCRIPTION, options)
+    const announced = installationsOf(lyre, group, name)
+    const earlier = found.items
+      .filter(({ key, value }) => asksForPackages(key, value, { group, name }))
+      .filter(({ peer }) => !announced.some((one) => one.peer.uuid === peer.uuid))
+      .map(({ peer }) => ({ name, peer }))
+    return { ...found, items: [...announced, ...earlier] }
+  } finally {
+    unsubscribe()
+  }
 }
 
 /** With an enforced list of devices, only expected machines have a say, if the user names any. */

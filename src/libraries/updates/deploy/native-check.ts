@@ -10,7 +10,7 @@ import { installationsOf, trustedAmong } from './installations.ts'
 import { type MissingBuild, type NativePlan, type NativeTarget, planNative } from './native-plan.ts'
 import type { DeployOptions } from './options.ts'
 
-interface Order extends Pick<DeployOptions, 'exclude' | 'expect'> {
+interface Order extends Pick<DeployOptions, 'exclude' | 'expect' | 'folderName'> {
   readonly group: string
   readonly name: string
   readonly folder: string
@@ -32,7 +32,9 @@ export async function checkNativePackages(
     const names = [...new Set(builds.map(({ machine }) => machines[machine]?.peer.name))]
     const hosts = names.map((name) => `${name}.local`).join(' ')
     const app = /\s/.test(folder) ? `"${folder}"` : folder
-    return `${ids.join(', ')} must be built on ${names.join(', ')}: run lyre install ${hosts} --app ${app}`
+    // Only a project file installs a folder under another name, and it knows the hosts.
+    const words = order.folderName === undefined ? `${hosts} --app ${app}` : names.join(' ')
+    return `${ids.join(', ')} must be built on ${names.join(', ')}: run lyre install ${words}`
   }
   const required = missing.filter(({ isOptional }) => !isOptional)
   if (required.length > 0) throw new UsageError(describe(required))

@@ -39,6 +39,8 @@ export interface RolloutOptions {
 
 /** What to deploy, and how. */
 export interface DeployOptions extends RolloutOptions {
+  /** The name of the folder on the machines. Default: the name that it has here. */
+  readonly folderName?: string | undefined
   /** Entries that are not sent, as in a .gitignore in the folder: `['*.log', '/cache/']`. */
   readonly exclude?: readonly string[] | undefined
   /**
@@ -75,6 +77,7 @@ export const ROLLOUT_OPTIONS: OptionNames<RolloutOptions> = {
 /** The names of the options of deploy(). */
 export const DEPLOY_OPTIONS: OptionNames<DeployOptions> = {
   ...ROLLOUT_OPTIONS,
+  folderName: true,
   exclude: true,
   data: true,
   notData: true,

@@ -12,11 +12,15 @@ import type { DeployOptions } from './options.ts'
 import { listInstalled } from './version-listing.ts'
 
 /** The options of signVersion(). */
-export type SignVersionOptions = Pick<DeployOptions, 'name' | 'exclude' | 'facts' | 'signal'>
+export type SignVersionOptions = Pick<
+  DeployOptions,
+  'name' | 'folderName' | 'exclude' | 'facts' | 'signal'
+>
 
 /** The names of all options. */
 export const SIGN_OPTIONS: OptionNames<SignVersionOptions> = {
   name: true,
+  folderName: true,
   exclude: true,
   facts: true,
   signal: true,
