@@ -2,6 +2,7 @@
 
 import { UsageError } from '../errors.ts'
 import {
+  DEFAULT_NAME_VARIABLE,
   type Environment,
   parseList,
   readSwitch,
@@ -41,7 +42,10 @@ export function withVariables(
   let options = copyNodeOptions(given)
   // An option such as `remember` may be invalid until a variable is applied, so a variable is blamed only for an error that it causes.
   let fault = faultOf(options)
-  for (const row of Object.values<TextOption>(TEXT_OPTIONS)) {
+  const rows = Object.values<TextOption>(TEXT_OPTIONS)
+  if (options.name === undefined)
+    rows.unshift({ ...TEXT_OPTIONS.name, variable: DEFAULT_NAME_VARIABLE })
+  for (const row of rows) {
     if (isOpen && (row === TEXT_OPTIONS.key || row === TEXT_OPTIONS.deviceKey)) continue
     const { variable, parse = parseSwitch, repeats } = row
     take(variable, (text) => {

@@ -153,6 +153,9 @@ export const TEXT_OPTIONS = {
   },
 } as const satisfies Readonly<Record<string, TextOption>>
 
+/** Names a node that has no name from its program, a flag or LYRE_NAME. */
+export const DEFAULT_NAME_VARIABLE = 'LYRE_DEFAULT_NAME'
+
 type ValueOf<Row> = Row extends { readonly parse: (text: string) => infer Value }
   ? Row extends { readonly repeats: true }
     ? readonly Value[]
