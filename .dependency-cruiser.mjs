@@ -44,7 +44,8 @@ const IMPORTS_ONLY = {
   [ZEROMQ]: `protocol/ src/host/socket-host.ts src/base/socket-node.ts ${SOCKETS} src/host/system/`,
   [UPDATES]: 'protocol/ src/libraries/kit.ts src/libraries/files/',
   [FILES_ENTRY]: `protocol/ src/host/system/ src/libraries/kit.ts src/libraries/files/ ${UPDATES}`,
-  'project/': 'protocol/ src/errors.ts src/base/ src/node/flag-options.ts',
+  'project/':
+    'protocol/ src/errors.ts src/base/ src/node/flag-options.ts src/node/devices/list-editor.ts src/node/security/key-text.ts',
   'json/': `protocol/base/ src/index.ts ${LIBRARY_ENTRIES}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',

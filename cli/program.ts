@@ -5,6 +5,7 @@ import { CommanderError } from 'commander'
 import manifest from '../package.json' with { type: 'json' }
 import { readVariable, withoutReturn } from '../src/node/flag-options.ts'
 import type { ProcessIo } from './shared/process-io.ts'
+import { ioWithProject, withProject } from './shared/project.ts'
 import { type Call, Subcommand } from './shared/subcommand.ts'
 import { guard } from './terminal/control-characters.ts'
 
@@ -271,7 +272,7 @@ export async function createProgram(
     .enablePositionalOptions()
     .helpCommand(false)
     .exitOverride()
-    .hook('preAction', (_, subcommand) => (subcommand as Subcommand).complete())
+    .hook('preAction', (_, subcommand) => completeFlags(subcommand as Subcommand, run))
     .addHelpText('after', EXAMPLES)
   for (const [name, { what, heading, load, isHidden: hidden = false }] of SUBCOMMANDS) {
     const subcommand = program
@@ -280,10 +281,19 @@ export async function createProgram(
       .helpGroup(heading) as Subcommand
     // Completion scripts need the flags of all subcommands.
     if (name === called || called === 'completion') (await load()).declare(subcommand)
+    // The other commands get this flag with --key.
+    if (name === 'dev' || name === 'sim') withProject(subcommand)
   }
   // Load these now, because a subcommand that fails may no longer be able to open files.
   if (SUBCOMMANDS.has(called)) await loadFormatters()
   return program
+}
+
+/** Fills the flags that were not typed: first from variables, and then from the project file. */
+async function completeFlags(subcommand: Subcommand, run: Call): Promise<void> {
+  subcommand.complete()
+  run.io = await ioWithProject(subcommand)
+  subcommand.complete()
 }
 
 /** The helpers that format error messages. */

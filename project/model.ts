@@ -30,6 +30,8 @@ export interface Project {
   readonly probationMs: number | undefined
   /** The settings that all nodes of the real network share, as variables such as `LYRE_PORT`. */
   readonly network: Variables
+  /** The absolute path of the network key on this computer, if the file names one. */
+  readonly keyFile: string | undefined
   readonly mocks: readonly Mock[]
   readonly programs: readonly ProjectProgram[]
   readonly machines: readonly ProjectMachine[]

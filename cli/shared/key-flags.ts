@@ -3,10 +3,11 @@
 import type { Command } from 'commander'
 import { looksLikeKey, readNetworkKey, UsageError, userKeyFile } from '../../src/index.ts'
 import { refuseStrayKey, TEXT_OPTIONS } from '../../src/node/flag-options.ts'
+import { type ProjectSettings, withProject } from './project.ts'
 import { NodeFlag, SharedFlag, type Subcommand } from './subcommand.ts'
 
 /** The flags of a sealed network. */
-export interface KeySettings {
+export interface KeySettings extends ProjectSettings {
   /** The path of the key file. LYRE_KEY_FILE may also hold the contents of the file. */
   readonly key?: string
   readonly open?: boolean
@@ -15,9 +16,9 @@ export interface KeySettings {
 /** The help text of --key for subcommands that change the key file. */
 export const KEY_FLAG = 'file of the key; by default in your configuration folder'
 
-/** Adds --key. */
+/** Adds --key, and --project because the project file can name the key. */
 export function withKeyFile(command: Command, what?: string): Command {
-  command.addOption(new NodeFlag(TEXT_OPTIONS.key, what))
+  withProject(command).addOption(new NodeFlag(TEXT_OPTIONS.key, what))
   return beforeAction(command, refuseKeysAsPaths)
 }
 

@@ -2,6 +2,7 @@
 // streams and variables, and with a simulated network that runs on virtual time.
 
 import type { Readable, Writable } from 'node:stream'
+import type { Project } from '../../project/model.ts'
 import type { Collector, CollectorOptions, Lyre, LyreOptions } from '../../src/index.ts'
 
 /** The inputs and outputs of a subcommand. */
@@ -17,6 +18,8 @@ export interface ProcessIo {
   readonly file: string
   /** The real network, unless given. */
   readonly network?: Network
+  /** Present if the command has a project file. Commands use it through projectOf(). */
+  readonly readProject?: (file: string) => Project
   /** Call it once the whole result is saved. The exit code is then 0 even if the remaining output is never read. */
   readonly succeeded?: () => void
 }

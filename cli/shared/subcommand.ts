@@ -10,10 +10,12 @@ import {
   type ParseOptionsResult,
 } from 'commander'
 import {
+  DEFAULT_NAME_VARIABLE,
   parseList,
   readSwitch,
   readVariable,
   splitList,
+  TEXT_OPTIONS,
   type TextOption,
   withoutReturn,
 } from '../../src/node/flag-options.ts'
@@ -79,7 +81,7 @@ export function commaSeparated<Value>(parse: (text: string) => Value): ListParse
 
 /** One invocation of the command. */
 export interface Call {
-  readonly io: ProcessIo
+  io: ProcessIo
   /** Set by the subcommand when it ends. */
   exitCode: number
 }
@@ -161,7 +163,7 @@ export class Subcommand extends Command {
   complete(): void {
     this.#takeFlagsBeforeName()
     for (const option of this.options) {
-      const text = readVariable(this.#call.io.variables, this.variableFor(option))
+      const text = this.#readVariable(this.variableFor(option))
       const key = option.attributeName()
       if (text === undefined || this.getOptionValueSource(key) === 'cli') continue
       const value = this.#parseVariable(option, text)
@@ -169,6 +171,12 @@ export class Subcommand extends Command {
       if (value === false && !(option instanceof NodeFlag)) continue
       this.setOptionValueWithSource(key, value, 'env')
     }
+  }
+
+  #readVariable(name: string): string | undefined {
+    const text = readVariable(this.io.variables, name)
+    if (name !== TEXT_OPTIONS.name.variable) return text
+    return text ?? readVariable(this.io.variables, DEFAULT_NAME_VARIABLE)
   }
 
   /** Inherits the flags of the parent command, so that `lyre trace --peer ada show FILE` means `lyre trace show --peer ada FILE`. */

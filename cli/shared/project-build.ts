@@ -1,0 +1,59 @@
+// Builds the folder that `lyre dev`, `sim`, `install` and `deploy` use.
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { delimiter, dirname, join } from 'node:path'
+import { checkApp, copyIncluded } from '../../project/app-folder.ts'
+import type { Project } from '../../project/model.ts'
+import type { ProcessIo } from './process-io.ts'
+import { HAS_GROUPS, signalGroup } from './processes/process-group.ts'
+
+type BuildIo = Pick<ProcessIo, 'errors' | 'variables' | 'signal'>
+
+/**
+ * Runs `build`, copies `include`, and checks that the programs exist. The build prints to
+ * standard error, so that it does not disturb --json.
+ * @throws Error if the build fails; UsageError if a file is missing; the signal's reason.
+ */
+export async function buildProject(project: Project, io: BuildIo): Promise<void> {
+  if (project.build !== undefined) await runBuild(project.build, project.root, io)
+  copyIncluded(project)
+  checkApp(project)
+}
+
+async function runBuild(command: string, root: string, io: BuildIo): Promise<void> {
+  const { errors, variables, signal } = io
+  signal.throwIfAborted()
+  // Windows calls it Path.
+  const pathName = Object.keys(variables).find((name) => /^path$/i.test(name)) ?? 'PATH'
+  const path = [...binFoldersOf(root), variables[pathName] ?? []].flat().join(delimiter)
+  const child = spawn(command, {
+    cwd: root,
+    env: { ...variables, [pathName]: path },
+    shell: true,
+    detached: HAS_GROUPS,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    windowsHide: true,
+  })
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.setEncoding('utf8').on('data', (text: string) => errors.write(text))
+  }
+
+  const stop = (): void => {
+    if (child.pid !== undefined) signalGroup(child.pid, 'SIGKILL')
+  }
+  signal.addEventListener('abort', stop)
+  const [code, killedBy] = await once(child, 'close').finally(() =>
+    signal.removeEventListener('abort', stop),
+  )
+
+  signal.throwIfAborted()
+  if (code === 0) return
+  throw new Error(`the build has failed: ${command} ended with ${killedBy ?? `exit code ${code}`}`)
+}
+
+/** The folders in which npm looks for the commands of a script. */
+function binFoldersOf(folder: string): string[] {
+  const above = dirname(folder) === folder ? [] : binFoldersOf(dirname(folder))
+  return [join(folder, 'node_modules', '.bin'), ...above]
+}

@@ -1,0 +1,115 @@
+// Reads the project file into its model, and fills in the defaults. It runs nothing.
+
+import { homedir } from 'node:os'
+import { dirname, isAbsolute, relative, resolve, sep } from 'node:path'
+import { findNodeAtLocation } from 'jsonc-parser'
+import { TEXT_OPTIONS } from '../src/node/flag-options.ts'
+import { conflictsIn, defaultDestinationOf, roleOf } from './conflicts.ts'
+import { type FileSettings, FORMAT } from './format.ts'
+import type { Mock, Project, ProjectMachine, ProjectProgram, Variables } from './model.ts'
+import { DEFAULT_GROUP } from './setting-parsers.ts'
+import { Mistake, readJsonc } from './syntax.ts'
+import { parseInnerPath } from './values.ts'
+
+const ALWAYS_EXCLUDED = ['.git', '.env*', '.lyre']
+const RESTART_BLOCKED_MS = 120_000
+
+/** @throws UsageError with the file and the line of the first mistake. */
+export function readProject(file: string): Project {
+  return readJsonc(file, (tree) => {
+    const settings = FORMAT.read(tree)
+    const [conflict] = conflictsIn(settings)
+    if (conflict === undefined) return modelOf(resolve(file), settings)
+    const [path, message] = conflict
+    throw new Mistake(findNodeAtLocation(tree, path) ?? tree, message)
+  })
+}
+
+function modelOf(file: string, settings: FileSettings): Project {
+  const root = dirname(file)
+  const app = resolve(root, settings.app ?? '.')
+  const { key, ...network } = settings.network ?? {}
+  const keyFile = key && resolve(root, key.replaceAll('\\', '/').replace(/^~(?=\/)/, homedir))
+  const mocks = mocksOf(settings, app)
+  const programs = programsOf(settings)
+
+  // The defaults come last, so that no pattern with ! lets a secret travel.
+  const exclude = [
+    ...(settings.exclude ?? []),
+    ...ALWAYS_EXCLUDED,
+    ...patternsFor(app, [file, ...mocks.map(({ replacement }) => replacement)]),
+    // The device's key and list lie beside the network key, and begin with its name.
+    ...patternsFor(app, keyFile ? [keyFile] : []).flatMap((name) => [name, `${name}[._]*`]),
+  ]
+
+  return {
+    file,
+    root,
+    name: settings.name,
+    build: settings.build,
+    app,
+    include: settings.include ?? [],
+    exclude,
+    data: settings.data ?? [],
+    group: settings.group ?? DEFAULT_GROUP,
+    probationMs: settings.probation,
+    network: variablesOf(network),
+    keyFile,
+    mocks,
+    programs,
+    machines: machinesOf(settings, programs),
+    roles: settings.roles ?? new Map(),
+  }
+}
+
+/** A pattern as in .gitignore for each of the files that lies in the folder. */
+function patternsFor(folder: string, files: readonly string[]): string[] {
+  return files
+    .map((file) => relative(folder, file).replaceAll(sep, '/'))
+    .filter((path) => !path.startsWith('../') && !isAbsolute(path))
+    .map((path) => `/${path.replaceAll(/[[\]*?]/g, '\\$&')}`)
+}
+
+function variablesOf(network: object): Variables {
+  const entries = Object.entries(network).map(([key, value]) => {
+    const { variable } = TEXT_OPTIONS[key as keyof typeof TEXT_OPTIONS]
+    return [variable, String(typeof value === 'boolean' ? Number(value) : value)] as const
+  })
+  return new Map(entries.filter(([, text]) => text !== ''))
+}
+
+function mocksOf({ mocks }: FileSettings, app: string): Mock[] {
+  return [...(mocks ?? [])].map(([original, file]) => {
+    const replacement = resolve(app, file)
+    return original.startsWith('.')
+      ? { kind: 'file', original: resolve(app, parseInnerPath(original)), replacement }
+      : { kind: 'package', original, replacement }
+  })
+}
+
+function programsOf(settings: FileSettings): ProjectProgram[] {
+  return [...settings.programs].map(([name, program]) => ({
+    name,
+    kind: program.run ? 'run' : 'lyre',
+    command: program.run ?? program.lyre ?? [],
+    role: roleOf(settings.name, name),
+    may: program.may ?? new Map(),
+    nodes: program.nodes ?? [],
+    env: program.env ?? new Map(),
+    secrets: program.secrets ?? [],
+  }))
+}
+
+function machinesOf(settings: FileSettings, programs: readonly ProjectProgram[]): ProjectMachine[] {
+  return [...settings.machines].map(([name, machine]) => ({
+    name,
+    ssh: machine.ssh ?? defaultDestinationOf(name),
+    programs: machine.programs.flatMap((wanted) => programs.filter((one) => one.name === wanted)),
+    env: new Map([...(settings.env ?? []), ...(machine.env ?? [])]),
+    roles: machine.roles ?? [],
+    capabilities: machine.capabilities ?? settings.capabilities ?? [],
+    isRoot: machine.root ?? settings.root ?? false,
+    restartBlockedMs: machine.restartBlocked ?? settings.restartBlocked ?? RESTART_BLOCKED_MS,
+    memoryBytesMax: machine.memoryMax ?? settings.memoryMax ?? 'auto',
+  }))
+}
