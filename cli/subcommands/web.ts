@@ -1,6 +1,6 @@
 // `lyre web`: serves a page that shows the network, and lets browsers take part.
 
-import type { Lyre, Peer } from '../../src/index.ts'
+import { disk, type Lyre, type Peer, saveFile } from '../../src/index.ts'
 import { serveWeb, type WebServer } from '../../web/server/index.ts'
 import { warningLines } from '../shared/event-formatter.ts'
 import {
@@ -29,6 +29,7 @@ interface WebSettings extends NodeSettings, JsonLimitSettings {
   readonly listen?: ReturnType<typeof parseHostAndPort>
   readonly app?: string
   readonly token?: string
+  readonly linkFile?: string
   readonly alias?: readonly string[]
   readonly cert?: string
   readonly certKey?: string
@@ -50,6 +51,7 @@ export function declare(subcommand: Subcommand): void {
       '--token <secret>',
       'the secret in the link (default random; none if the network is open and only this machine has the dashboard)',
     )
+    .option('--link-file <file>', 'write the link to this file, and do not print it', parsePath)
     .option(
       '--alias <url>',
       'URL of the dashboard at a proxy, or another name of this machine',
@@ -104,9 +106,14 @@ function web(settings: WebSettings, io: ProcessIo): Promise<number> {
         print(warningLines(warning).join('\n'))
       })
       await lyre.start({ signal })
-      printJson({ event: 'web', time: Date.now(), url: server.url, joinUrl: server.joinUrl })
-      // Write directly, because print() would wrap the links and the QR code.
-      if (!settings.json) output.write(`${describe(server, settings).join('\n')}\n`)
+      if (settings.linkFile === undefined) {
+        printJson({ event: 'web', time: Date.now(), url: server.url, joinUrl: server.joinUrl })
+        // Write directly, because print() would wrap the links and the QR code.
+        if (!settings.json) output.write(`${describe(server, settings).join('\n')}\n`)
+      } else {
+        await saveFile(disk, settings.linkFile, `${server.url}\n`, { mode: 0o600 })
+        print(`the link of the dashboard is in ${settings.linkFile}`)
+      }
       if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
       return 0
     } finally {

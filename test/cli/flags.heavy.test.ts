@@ -37,6 +37,7 @@ const LISTS = [
   '--confirm',
   '--voters',
   '--capability',
+  '--replace-secret',
 ]
 
 async function subcommandAt(path: readonly string[], variables = {}): Promise<Subcommand> {

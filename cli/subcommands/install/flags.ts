@@ -46,6 +46,7 @@ export interface InstallFlags extends Omit<NodeSettings, 'group'>, DescriptionSe
   readonly group?: string
   readonly as?: string
   readonly replace?: true
+  readonly replaceSecret?: readonly string[]
   readonly dryRun?: true
   readonly remove?: true
   readonly local?: true
@@ -98,6 +99,11 @@ export function withInstallFlags(subcommand: Subcommand): void {
     .option(
       '--replace',
       'replace the key of another network, the broken device with this name, or the application of another package',
+    )
+    .option(
+      '--replace-secret <names>',
+      'send these secrets of the project file, although a machine has them',
+      commaSeparated(parseText),
     )
     .option('--settings-only', 'change the settings, and keep the code that the machine has')
     .option(

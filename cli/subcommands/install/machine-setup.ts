@@ -1,5 +1,6 @@
 // Takes one machine through an installation, and prints each step.
 
+import { posix } from 'node:path'
 import {
   listVersion,
   type Proof,
@@ -32,11 +33,12 @@ import type { Findings } from './machine/installer.ts'
 import { APPS, INSTALLATIONS, KEYS, NETWORK_KEY } from './machine/machine.ts'
 import { stateOf, unitOf, updatesUnitOf } from './machine/systemd-units.ts'
 import { buildOn, describeBuilds } from './native-step.ts'
-import { reviewPaths } from './path-review.ts'
+import { reviewPaths, reviewProjectPaths } from './path-review.ts'
 import {
   checkLyreTravels,
   envFileWarnings,
   inheritSettings,
+  refuseSecondCopy,
   secondCopyWarnings,
 } from './project-check.ts'
 import { type Described, settingsOf } from './project-settings.ts'
@@ -44,13 +46,16 @@ import {
   type Changes,
   commandOf,
   filesOf,
+  isDashboard,
   merge,
   type Program,
   programFactsOf,
   type Settings,
   type Variable,
 } from './settings.ts'
+import { planSettings, type SettingsPlan } from './settings-plan.ts'
 import type { Target } from './ssh.ts'
+import { hideValues, secretsOf } from './updater/hidden-values.ts'
 
 /** The context for installing one machine. */
 export interface Setup {
@@ -97,17 +102,14 @@ const PASSED_ON = ['port', 'mdns', 'scan', 'ipv6', 'allowVolatile'] as const
 const ADDRESSES = ['mailboxPort', 'connect', 'gossipConnect'] as const
 
 /** Installs one machine. @throws Error whose first line is the cause, followed by details. */
-export async function install(setup: Setup, membership: Membership): Promise<Result> {
-  const { target, app, folder, flags, io, names, print, warn } = setup
+export async function install(given: Setup, membership: Membership): Promise<Result> {
+  const setup = { ...given, flags: flagsOf(given) }
+  const { target, app, flags, io, names, print, warn } = setup
   const findings = await inspect(setup)
-  const saved = inheritSettings(setup, findings)
-  const main = findMain(folder)
-  const defaultMain = flags.main && (main[0] ?? '')
-  const stated = setup.described && settingsOf(setup.described.project, setup.described.machine)
-  const wanted = merge({ main }, saved, changesOf(flags), { defaultMain }, stated ?? {})
+  const plan = await planMachine(setup, findings)
+  const wanted = plan.settings
   const admission = planAdmission(flags, membership, findings, wanted.name ?? findings.hostName)
-  const exclude = await reviewPaths(setup, findings)
-  const settings = { ...wanted, exclude, name: admission.name ?? wanted.name }
+  const settings = { ...wanted, name: admission.name ?? wanted.name }
   const { name = findings.hostName, group } = settings
   if (names.has(name)) {
     throw new Error(
@@ -120,9 +122,8 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   const code = flags.settingsOnly ? undefined : await planCode(setup, findings, settings)
   for (const warning of secondCopyWarnings(setup, findings.packagesByApp)) warn(warning)
   for (const warning of networkWarnings(setup, settings)) warn(warning)
-  for (const warning of removalWarnings(saved, settings)) warn(warning)
-  for (const warning of stateWarnings(app, findings.settings, settings)) warn(warning)
-  if (flags.replace && findings.units.length === 0) {
+  for (const warning of plan.warnings) warn(warning)
+  if (flags.replace && !setup.described && findings.units.length === 0) {
     warn(
       `a new SD card has none of the settings of the former ${name}: if this command lacks its --program, --env, --exclude or --data, run it again with them`,
     )
@@ -132,7 +133,9 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
   if (canLook && code) await lookAtFleet(setup, group, group !== former)
   if (former !== undefined && group !== former) {
     warn(
-      `it leaves the group ${former}, and this replaces its ${app}: to run both, rename one folder and install each`,
+      setup.described
+        ? `it leaves the group ${former}: to stay, set "group" in the project file`
+        : `it leaves the group ${former}, and this replaces its ${app}: to run both, rename one folder and install each`,
     )
   }
 
@@ -145,7 +148,7 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
       warn('not all devices have confirmed the replacement: run lyre map review later')
   }
 
-  await step(setup, describe(app, settings, findings), async () => {
+  await step(setup, [...plan.steps, ...describe(app, settings, findings)], async () => {
     const signature =
       code && membership.devices && !flags.local
         ? await sign(setup, settings, code.facts)
@@ -160,7 +163,74 @@ export async function install(setup: Setup, membership: Membership): Promise<Res
     return { state: 'written', group }
   }
   print(`ok, as ${name}`)
-  return { state: 'ok', name, group }
+  const links = await showLinks(setup, settings)
+  return { state: 'ok', name, group, ...(links.length > 0 && { links }) }
+}
+
+/** The flags, with those that the project file stands for and that are no saved settings. */
+function flagsOf({ app, flags, described }: Setup): InstallFlags {
+  if (described === undefined) return flags
+  const { project, machine } = described
+  return {
+    ...flags,
+    as: machine.name,
+    group: project.group,
+    data: project.data.map((path) => posix.join(app, path)).map((path) => `./${path}`),
+    probation: flags.probation ?? project.probationMs ?? PROBATION_MS,
+  }
+}
+
+/** Decides the settings, and changes nothing. @throws Error if the machine would lose something. */
+export async function planMachine(setup: Setup, findings: Findings): Promise<SettingsPlan> {
+  const { app, folder, flags, described, io } = setup
+  const saved = inheritSettings(setup, findings)
+  if (described === undefined) {
+    if (flags.replaceSecret)
+      throw new Error('--replace-secret needs a project file: with --app, use --env')
+    const [secret] = flags.env?.find(([name]) => new Map(saved.secrets).has(name)) ?? []
+    if (secret)
+      throw new Error(
+        `${secret} is a secret there: in the project, run lyre install --replace-secret ${secret}`,
+      )
+
+    const main = findMain(folder)
+    const defaultMain = flags.main && (main[0] ?? '')
+    const exclude = await reviewPaths(setup, findings)
+    const settings = merge({ main }, saved, changesOf(flags), { defaultMain, exclude })
+    const warnings = [
+      ...removalWarnings(saved, settings),
+      ...stateWarnings(app, findings.settings, settings),
+    ]
+    return { settings, steps: [], warnings }
+  }
+
+  refuseSecondCopy(setup, findings.packagesByApp)
+  const { settings, steps, warnings } = planSettings(described, saved, {
+    variables: io.variables,
+    replaced: flags.replaceSecret ?? [],
+    passedOn: passedOnBy(flags),
+  })
+  const exclude = await reviewProjectPaths(setup, findings, settings.exclude)
+  const { name = findings.hostName } = saved
+  const isRenamed = findings.units.length > 0 && name !== settings.name
+  const renaming = isRenamed ? [`it was called ${name}, and becomes ${settings.name}`] : []
+  return { settings: { ...settings, exclude }, steps, warnings: [...renaming, ...warnings] }
+}
+
+/** Prints the link of each dashboard. @returns the links. */
+async function showLinks(
+  { target, app, print, warn }: Setup,
+  settings: Settings,
+): Promise<string[]> {
+  const dashboards = settings.programs.filter(isDashboard)
+  if (dashboards.length === 0) return []
+  const { links } = await target.look()
+  return dashboards.flatMap((program) => {
+    const link = links[unitOf(app, program)]
+    if (link) print(`${program.name} is at ${link}`)
+    else warn(`${program.name} has no link yet: see why with lyre output ${settings.name}`)
+    return link || []
+  })
 }
 
 /** Prints a step, and takes it unless this is a dry run. */
@@ -192,7 +262,8 @@ async function planCode(
   // Node.js also finds a Lyre that the operator has installed above the application.
   const needsLyre = (await target.missing([`${APPS}/node_modules/lyre`])).length > 0
   if (needsLyre) checkLyreTravels(setup, entries, filesOf(settings))
-  if (findings.units.length === 0) for (const warning of envFileWarnings(setup)) warn(warning)
+  if (findings.units.length === 0 && !setup.described)
+    for (const warning of envFileWarnings(setup)) warn(warning)
 
   const sizes = entries.flatMap((entry) => (entry.kind === 'file' ? entry.bytes : []))
   const size = `${pluralize(sizes.length, 'file')}, ${formatSize(sizes.reduce((sum, bytes) => sum + bytes, 0))}`
@@ -255,7 +326,8 @@ async function switchOver(
 
     print('installed; waiting until the services have started')
     await verify(setup, settings.name ?? hostName, settings)
-    if (settings.restartBlockedMs) await warnOfUnwatched(setup, settings)
+    // In the project file, the limit is a default, which also covers programs without a node.
+    if (settings.restartBlockedMs && !setup.described) await warnOfUnwatched(setup, settings)
     rollout.hasPassedProbation ||= isRunning
   } catch (error) {
     if (io.signal.aborted) {
@@ -266,7 +338,9 @@ async function switchOver(
         `interrupted, but the machine finishes the installation by itself${undo}: see the result with lyre status, or run this command again`,
       )
     }
-    throw isRunning ? new ReinstallError((error as Error).message) : error
+    // The message quotes the journal.
+    const message = hideValues((error as Error).message, secretsOf(settings))
+    throw isRunning ? new ReinstallError(message) : new Error(message)
   }
 }
 
@@ -291,14 +365,15 @@ export async function remove(setup: Setup): Promise<Result> {
   return { state: flags.dryRun ? 'planned' : 'removed' }
 }
 
-async function inspect({ target, flags }: Setup): Promise<Findings> {
+async function inspect({ target, flags, described }: Setup): Promise<Findings> {
   const findings = await target.look()
   const { isBooted, whyVolatile, settings } = findings
   if (!isBooted && !flags.local)
     throw new Error('systemd does not run there, and lyre install needs it')
-  const isMeant = merge(settings, changesOf(flags)).variables.some(
-    ([name, value]) => name === ALLOW_VOLATILE && readSwitch(value),
-  )
+  const isMeant = merge(
+    described ? settingsOf(described.project, described.machine) : settings,
+    changesOf(flags),
+  ).variables.some(([name, value]) => name === ALLOW_VOLATILE && readSwitch(value))
   // Accept a volatile disk if the system is not booted, because images may be built in memory.
   if (!isBooted || whyVolatile === undefined || isMeant) return findings
   const advice = [
@@ -308,12 +383,15 @@ async function inspect({ target, flags }: Setup): Promise<Findings> {
   throw new Error([whyVolatile, ...advice].join('\n'))
 }
 
-function changesOf(flags: InstallFlags): Changes {
-  const { as, group, main, program, env = [], exclude } = flags
-  const passedOn = PASSED_ON.flatMap((key): Variable[] =>
+function passedOnBy(flags: InstallFlags): Variable[] {
+  return PASSED_ON.flatMap((key): Variable[] =>
     flags[key] ? [[TEXT_OPTIONS[key].variable, String(Number(flags[key]))]] : [],
   )
-  const variables = [...passedOn, ...env]
+}
+
+function changesOf(flags: InstallFlags): Changes {
+  const { as, group, main, program, env = [], exclude } = flags
+  const variables = [...passedOnBy(flags), ...env]
   return {
     name: as,
     group,
@@ -398,21 +476,30 @@ function describe(app: string, settings: Settings, { node, units }: Findings): s
     variables.length === 0 ? '' : `set ${variables.map(([name]) => name).join(', ')}`,
     settings.isRoot ? 'run the programs as root' : '',
     settings.capabilities?.length ? `allow ${settings.capabilities.join(', ')}` : '',
-    ...programs.map((one) => `run ${commandOf(one, settings).join(' ')} as ${unitOf(app, one)}`),
+    ...programs.map(
+      (one) =>
+        `run ${one.kind === 'lyre' ? 'lyre ' : ''}${commandOf(one, settings).join(' ')} as ${unitOf(app, one)}`,
+    ),
     ...describeLimits(settings),
     `fetch updates for the group ${group} with ${updatesUnitOf(app)}`,
   ].filter((line) => line !== '')
 }
 
 async function sign(
-  { folder, flags, io }: Setup,
+  { app, folder, flags, io }: Setup,
   { group, exclude }: Settings,
   facts: VersionFacts,
 ): Promise<Proof | undefined> {
   let signature: Proof | undefined
   await visit(networkFlags(flags), io, async ({ lyre, signal }) => {
     await lyre.start({ signal })
-    signature = await signVersion(lyre, group, folder, { exclude, facts, signal })
+    signature = await signVersion(lyre, group, folder, {
+      name: app,
+      folderName: app,
+      exclude,
+      facts,
+      signal,
+    })
     return 0
   })
   io.signal.throwIfAborted()

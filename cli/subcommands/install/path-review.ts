@@ -52,6 +52,32 @@ export async function reviewPaths(
   return review.exclude
 }
 
+/**
+ * Like reviewPaths(), for the patterns of the project file.
+ * @throws Error if the file lacks a pattern of --exclude that keeps files of this computer away.
+ */
+export async function reviewProjectPaths(
+  { folder, io: { signal }, warn }: Omit<Context, 'flags'>,
+  { settings, keptFiles }: Pick<Findings, 'settings' | 'keptFiles'>,
+  exclude: readonly string[],
+): Promise<readonly string[]> {
+  const formerExclude = settings.exclude ?? []
+  const review = await reviewVersion(folder, { exclude, formerExclude, keptFiles, signal })
+  const isCovered = (pattern: string): boolean =>
+    review.exclude.includes(pattern) || (pattern.startsWith('.env') && exclude.includes('.env*'))
+  const dropped = formerExclude.filter((pattern) => !isCovered(pattern)).join(', ')
+  const isFromFlags = settings.publicVariables === undefined
+  if (dropped && isFromFlags && review.exposed.length > 0) {
+    throw new Error(
+      `nothing is installed, because ${review.exposed[0]} of this computer may replace the machine's own: add ${dropped} to "exclude". After this installation, you can remove patterns there`,
+    )
+  }
+
+  if (dropped) warn(`it no longer excludes ${dropped}: to keep that, add it to "exclude"`)
+  for (const warning of review.warnings) warn(warning)
+  return review.exclude
+}
+
 function flagsFor(patterns: readonly string[]): string {
   return [...new Set(patterns)].map((one) => `--exclude ${typedWord(one)}`).join(' ')
 }

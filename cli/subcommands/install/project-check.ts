@@ -1,7 +1,7 @@
 // Compares the project on this computer with what a machine has, before anything changes there.
 
 import { existsSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import type { VersionEntry } from '../../../src/libraries/files/index.ts'
 import { findPackageJson } from '../../shared/package-json.ts'
 import type { Findings } from './machine/installer.ts'
@@ -95,4 +95,21 @@ export function secondCopyWarnings(
   return [
     `it already has the package ${name} as ${other}, and ${app} will run beside that, with its own settings and state. To update ${other} instead, undo this with lyre install HOST --app ${folder} --remove, and rename the folder to ${other}`,
   ]
+}
+
+/** @throws Error if the project's folder was installed with --app, and so has another name there. */
+export function refuseSecondCopy(
+  { app, folder }: Pick<Project, 'app' | 'folder'>,
+  packagesByApp: Findings['packagesByApp'],
+): void {
+  const installed = new Map(Object.entries(packagesByApp))
+  const other = basename(folder)
+  const name = findPackageJson(folder)?.name
+  if (name === undefined || installed.has(app) || !installed.get(other)?.includes(name)) return
+  const lines = [
+    `nothing is installed, because it already runs the package ${name} as ${other}`,
+    `To keep its state and variables, set "name": "${other}" in the project file.`,
+    `To begin afresh as ${app}, first run lyre install HOST --app ${folder} --remove.`,
+  ]
+  throw new Error(lines.join('\n'))
 }

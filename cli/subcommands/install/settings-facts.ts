@@ -91,12 +91,18 @@ export function differencesOf(
     if (facts.settings?.[key] !== value) others.push(`has another value for "${key}"`)
   // A version brings its own patterns, so only further ones of the machine make a difference.
   for (const pattern of exclude)
-    if (!wanted.exclude.includes(pattern)) others.push(`still excludes ${pattern}`)
+    if (!wanted.exclude.some((one) => isSamePattern(one, pattern)))
+      others.push(`still excludes ${pattern}`)
 
   return [
     ...missing.map((text) => ({ text, stopsDeploy: true })),
     ...Array.from(new Set(others), (text) => ({ text, stopsDeploy: false })),
   ]
+}
+
+/** A machine saves `./cache` and `dist/cache` as `/cache`. */
+function isSamePattern(stated: string, saved: string): boolean {
+  return stated === saved || (saved.startsWith('/') && stated.endsWith(saved))
 }
 
 function compareServices(wanted: Service, actual: Service): string[] {

@@ -111,6 +111,10 @@ export function ownVariablesOf(program: Program, { secrets = [] }: Settings): Va
   ]
 }
 
+export function isDashboard({ kind, command }: Program): boolean {
+  return kind === 'lyre' && command?.[0] === 'web'
+}
+
 /** Whether a variable of the machine is known to be no secret. */
 export function isPublic([name, value]: Variable, { publicVariables }: Changes): boolean {
   return new Map(publicVariables).get(name) === value

@@ -52,3 +52,11 @@ t.test('a .env and the ignored files are kept files', async (t) => {
   const kept = ['app/.env', 'app/a', 'app/b'].filter((name) => isKeptFile(name, new Set(['a'])))
   t.same(kept, ['app/.env', 'app/a'])
 })
+
+t.test('malformed services and settings are ignored (facts.md 2.1)', async (t) => {
+  const service = { name: 'pump', command: '', variables: { BED: '' } }
+  const facts = { name: 'app', services: [service], settings: { root: 'false' } }
+  t.strictSame(readInstallation(facts), facts)
+  for (const bad of [null, { ...service, variables: { BED: 1 } }])
+    t.strictSame(readInstallation({ name: 'app', services: [bad], settings: bad }), { name: 'app' })
+})

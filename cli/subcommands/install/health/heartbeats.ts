@@ -63,7 +63,7 @@ function readLiveNode(machine: Machine, folder: string, file: string): Heartbeat
 }
 
 /** The folder belongs to the program, so root follows no link there, and waits for no pipe. */
-function readUntrusted(path: string): string {
+export function readUntrusted(path: string): string {
   const file = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
   try {
     const buffer = Buffer.alloc(FILE_BYTES_MAX)

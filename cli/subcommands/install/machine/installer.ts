@@ -15,7 +15,7 @@ import {
   type PutAside,
 } from '../../../../src/libraries/files/index.ts'
 import type { ProcessIo } from '../../../shared/process-io.ts'
-import { readHeartbeats } from '../health/heartbeats.ts'
+import { readHeartbeats, readUntrusted } from '../health/heartbeats.ts'
 import { saveKeptNodes } from '../health/kept-nodes.ts'
 import { packageOf } from '../lyre-package-files.ts'
 import type { Changes, Settings } from '../settings.ts'
@@ -53,7 +53,7 @@ import {
   writeGeneration,
 } from './runtime-folder.ts'
 import type { Services } from './service-monitor.ts'
-import { unitsOf } from './systemd-units.ts'
+import { linkFileOf, unitsOf } from './systemd-units.ts'
 import { removeUndoRecord } from './undo-record.ts'
 import { removeUnits, type UnitSite } from './unit-switch.ts'
 
@@ -72,6 +72,8 @@ export interface Findings {
   /** The settings that the application has now. */
   readonly settings: Changes
   readonly units: readonly Omit<FoundUnit, 'text'>[]
+  /** The links of the dashboards that run, by unit. */
+  readonly links: Readonly<Record<string, string>>
   /** Whether one of its programs runs. */
   readonly isRunning: boolean
   /** The name of its package in the active version and at the last installation, if known. */
@@ -139,6 +141,7 @@ export class Installer {
       keptFiles: keptFilesOf(machine, app),
       settings,
       units: found.map(({ name, author }) => ({ name, author })),
+      links: linksOf(machine, found),
       isRunning: (await findPrograms(site)).running.length > 0,
       packageNames: packageNamesOf(machine, app, settings.packageName),
       packagesByApp: packagesByAppOf(machine),
@@ -317,6 +320,18 @@ export class Installer {
       lock.close()
     }
   }
+}
+
+function linksOf(machine: Machine, units: readonly FoundUnit[]): Record<string, string> {
+  const links: Record<string, string> = {}
+  for (const { name } of units) {
+    try {
+      links[name] = readUntrusted(machine.at(linkFileOf(name))).trim()
+    } catch {
+      // The unit is no dashboard, or does not run.
+    }
+  }
+  return links
 }
 
 function describePutAside([first, ...others]: readonly PutAside[]): string[] {

@@ -1,7 +1,7 @@
 // Generates the systemd units, and the shell scripts that the units and users run.
 
 import { HEARTBEAT_VARIABLE, heartbeatFolderOf } from '../health/heartbeats.ts'
-import { commandOf, type Program, type Settings, type Variable } from '../settings.ts'
+import { commandOf, isDashboard, type Program, type Settings, type Variable } from '../settings.ts'
 import { APPS, currentOf, INVITATION, KEY_GROUP, NETWORK_KEY } from './machine.ts'
 import { privilegeLines } from './program-user.ts'
 
@@ -60,9 +60,25 @@ function programUnit({ app, settings, groups }: Installation, program: Program):
     `StateDirectory=${state}`,
     'StateDirectoryMode=0750',
     `Environment=LYRE_STATE=/var/lib/${state} HOME=/var/lib/${state}`,
-    // Only Lyre gets SIGTERM, because `lyre pipe -- COMMAND` ends its child in order.
-    ...(isCommand ? ['KillMode=mixed'] : []),
+    ...(isCommand ? commandLines(app, program) : []),
   ])
+}
+
+function commandLines(app: string, program: Program): string[] {
+  return [
+    '# Only Lyre gets SIGTERM, because lyre pipe ends its child in order.',
+    'KillMode=mixed',
+    '# The application brings the optional packages of Lyre, such as mqtt.',
+    `Environment=NODE_PATH=${APPS}/${app}/node_modules`,
+    ...(isDashboard(program)
+      ? [`Environment=LYRE_WEB_LINK_FILE=${linkFileOf(unitOf(app, program))}`]
+      : []),
+  ]
+}
+
+/** A dashboard writes its link here, because its token must stay out of the journal. */
+export function linkFileOf(unit: string): string {
+  return `${heartbeatFolderOf(unit)}/link`
 }
 
 function updatesUnit({ app, settings: { name, group }, isInvited }: Installation): string {

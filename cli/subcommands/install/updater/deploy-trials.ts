@@ -10,12 +10,11 @@ import { APPS } from '../machine/machine.ts'
 import { variablesOf } from '../machine/runtime-folder.ts'
 import { unitOf } from '../machine/systemd-units.ts'
 import type { Variable } from '../settings.ts'
+import { hideValues, secretsOf } from './hidden-values.ts'
 import type { InstalledApp } from './installed-app.ts'
 
 /** A shutdown stops the programs and the updater within this time, and is no failed trial. */
 const SHUTDOWN_MS = 1_000
-/** Shorter values, such as 1 or true, are no secrets, and would garble a message. */
-const SECRET_LENGTH_MIN = 6
 
 type Pause = (ms: number, signal: AbortSignal | undefined) => Promise<unknown>
 
@@ -100,9 +99,8 @@ export class DeployTrials {
   /** All peers can read why a version has failed, and errors often quote their input. */
   #hideVariables(output: string): string {
     const { machine, app, settings } = this.#installed
-    return [...variablesOf(machine, app, settings), ...this.#readEnvFile()]
-      .filter(([, value]) => value.length >= SECRET_LENGTH_MIN)
-      .reduce((text, [name, value]) => text.replaceAll(value, () => `$${name}`), output)
+    const variables = [...variablesOf(machine, app, settings), ...this.#readEnvFile()]
+    return hideValues(output, [...secretsOf(settings), ...variables])
   }
 
   #readEnvFile(): Variable[] {

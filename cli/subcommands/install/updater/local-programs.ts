@@ -2,6 +2,7 @@
 
 import { Services } from '../machine/service-monitor.ts'
 import { unitOf } from '../machine/systemd-units.ts'
+import { hideValues, secretsOf } from './hidden-values.ts'
 import type { InstalledApp } from './installed-app.ts'
 import { readJournal } from './journal.ts'
 import type { LocalPrograms } from './program-server.ts'
@@ -11,14 +12,21 @@ export function localProgramsOf(
   updates: { readonly isOnTrial: boolean },
 ): LocalPrograms {
   const bootId = machine.read('/proc/sys/kernel/random/boot_id')?.replaceAll(/\W/g, '') ?? 'unknown'
+  const unitNamed = (name: string): string =>
+    unitOf(app, settings.programs.find((one) => one.name === name) ?? { name })
+  const secrets = secretsOf(settings)
   return {
     app,
     names: settings.programs.map(({ name }) => name),
     isOnTrial: () => updates.isOnTrial,
-    read: (name, range, signal) =>
-      readJournal({ ...range, unit: unitOf(app, { name }), bootId }, signal),
+    async *read(name, range, signal) {
+      for await (const batch of readJournal({ ...range, unit: unitNamed(name), bootId }, signal)) {
+        const lines = batch.lines.map((line) => ({ ...line, text: hideValues(line.text, secrets) }))
+        yield { ...batch, lines }
+      }
+    },
     async restart(name) {
-      const units = [unitOf(app, { name })]
+      const units = [unitNamed(name)]
       const services = new Services(machine, { app, units, settings, isExempt: false })
       await services.restart()
       await services.settle()

@@ -4,6 +4,7 @@
 import type { Lyre } from '../../../../src/index.ts'
 import { ownLocationIn } from '../../files/output-tail.ts'
 import { readKeptNodes, saveKeptNodes } from '../health/kept-nodes.ts'
+import { exhaustsMemory } from '../health/memory-pressure.ts'
 import { uptimeMsOf } from '../health/processes.ts'
 import { ProgramRun } from '../health/program-run.ts'
 import {
@@ -34,6 +35,7 @@ const LOOP_MS = 600_000
 const RESTART_SHOWN_MS = 3_600_000
 /** After a pause of the whole machine, a program needs a moment for its next heartbeat. */
 const FAULT_ROUNDS = 3
+const EXHAUSTION: Fault = { kind: 'memory', text: "was about to use up the machine's memory" }
 
 type Reporter = Pick<Lyre, 'report' | 'every'>
 type Report = Parameters<Lyre['report']>
@@ -53,7 +55,9 @@ export function monitorPrograms(
 
   const round = async (): Promise<void> => {
     const reports: Report[] = []
-    for (const monitor of monitors) reports.push(...(await monitor.poll(updates.isOnTrial)))
+    const [largest] = monitors.toSorted((one, other) => other.memoryBytes - one.memoryBytes)
+    for (const monitor of monitors)
+      reports.push(...(await monitor.poll(updates.isOnTrial, monitor === largest)))
 
     const former = endings
     endings = new Map(
@@ -75,6 +79,8 @@ interface Event {
 
 /** Watches one program, over all its runs. */
 class ProgramMonitor {
+  /** The program's memory at the last poll. */
+  memoryBytes = 0
   readonly #installed: InstalledApp
   readonly #unit: string
   readonly #print: (line: string) => void
@@ -93,12 +99,13 @@ class ProgramMonitor {
   }
 
   /** @returns what is wrong now. */
-  async poll(isOnTrial: boolean): Promise<Report[]> {
+  async poll(isOnTrial: boolean, isLargest: boolean): Promise<Report[]> {
     if (isOnTrial) this.#crashTimes = []
     const now = uptimeMsOf(this.#installed.machine)
     const run = await this.#follow(now)
     const seen = run.observe()
-    const reports = seen === undefined ? [] : await this.#judge(run, seen)
+    this.memoryBytes = seen?.memoryBytes ?? 0
+    const reports = seen === undefined ? [] : await this.#judge(run, seen, isLargest)
     const events = [this.#crash, this.#restart]
     return [...reports, ...events.flatMap((one) => (one && now < one.endsAt ? [one.report] : []))]
   }
@@ -137,16 +144,22 @@ class ProgramMonitor {
     return ms <= LOOP_MS ? ms : 0
   }
 
-  async #judge(run: ProgramRun, seen: Observation): Promise<Report[]> {
+  async #judge(run: ProgramRun, seen: Observation, isLargest: boolean): Promise<Report[]> {
     const { memoryBytesMax, restartBlockedMs } = this.#installed.settings
     const nodeDueAt = seen.startedAt + allowFor(LOADING_MS, await this.#expectedLoadMs(seen))
 
     const blockedMs = restartBlockedMs || Number.POSITIVE_INFINITY
-    const excess = faultOf(seen, {
-      memoryBytesMax,
-      blockedMs,
-      needsNode: seen.now > nodeDueAt + blockedMs,
-    })
+    const isExhausting =
+      memoryBytesMax === 'auto' &&
+      isLargest &&
+      exhaustsMemory(this.#installed.machine, seen.memoryBytes)
+    const excess = isExhausting
+      ? EXHAUSTION
+      : faultOf(seen, {
+          memoryBytesMax,
+          blockedMs,
+          needsNode: seen.now > nodeDueAt + blockedMs,
+        })
     this.#faultCount = excess === undefined ? 0 : this.#faultCount + 1
     if (excess !== undefined && this.#faultCount >= FAULT_ROUNDS)
       await this.#restartFor(run, excess, seen.now)

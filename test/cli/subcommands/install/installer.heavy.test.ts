@@ -354,3 +354,22 @@ t.test(
     t.same(await backUpUnits(site), backup)
   },
 )
+
+t.test(
+  'only the unit that names a secret reads it, from a file for root',
+  NEEDS_PROC,
+  async (t) => {
+    const { root, machine, install } = begin(t, 'shop')
+    await install({
+      programs: [{ name: 'door', secrets: ['PIN'] }, { name: 'light' }],
+      secrets: [['PIN', '4711']],
+    })
+    const modesOfSecrets = (unit: string) =>
+      machine
+        .read(`${UNITS}/${unit}.service`)
+        .match(/(?<=^EnvironmentFile=)\/.*/gm)
+        .filter((path) => machine.read(path).includes('PIN="4711"'))
+        .map((path) => fs.statSync(root + path).mode & 0o777)
+    t.same(['shop@door', 'shop@light', 'shop-updates'].map(modesOfSecrets), [[0o600], [], []])
+  },
+)

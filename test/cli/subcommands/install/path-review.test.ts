@@ -6,7 +6,7 @@ import t from 'tap'
 import { keptFilesOf } from '../../../../cli/subcommands/install/machine/kept-files.ts'
 import { APPS, Machine } from '../../../../cli/subcommands/install/machine/machine.ts'
 import { writePieces } from '../../../../cli/subcommands/install/machine/received-files.ts'
-import { reviewPaths } from '../../../../cli/subcommands/install/path-review.ts'
+import { reviewPaths, reviewProjectPaths } from '../../../../cli/subcommands/install/path-review.ts'
 import { installVersion } from '../../../../src/libraries/files/index.ts'
 import { NEEDS_LINKS, NEEDS_MODES } from '../../../support/platform.ts'
 
@@ -53,4 +53,15 @@ t.test('other users cannot enter the staging folder', NEEDS_MODES, async (t) => 
   const staging = join(t.testdir(), 'incoming')
   writePieces(join(staging, 'app'), [])
   t.equal(fs.statSync(staging).mode & 0o777, 0o700)
+})
+
+t.test('the project file drops no pattern of --exclude in silence', async (t) => {
+  const folder = join(t.testdir({ app: { 'site.json': '' } }), 'app')
+  const warnings: string[] = []
+  const context = { folder, io: new AbortController(), warn: (text) => void warnings.push(text) }
+  const review = (exclude: string[]) =>
+    reviewProjectPaths(context, { settings: { exclude }, keptFiles: [] }, ['.env*'])
+  await t.rejects(review(['site.json']), /add site.json to "exclude"/)
+  await review(['.env', 'absent'])
+  t.match(warnings, [/no longer excludes absent:/])
 })

@@ -99,3 +99,18 @@ t.test('a limit can be turned off, and is refused if no program could keep it', 
   t.throws(() => parseRestartBlocked('1s'), /at least 5s/)
   for (const text of ['200', '1M', '50%']) t.throws(() => parseMemoryMax(text), /at least 16M/)
 })
+
+t.test(
+  'the automatic limit restarts a large program when memory runs out',
+  NEEDS_PROC,
+  async (t) => {
+    const problemsWith = (leak: number, availableKb: number) => {
+      const pi = createPi(t, { leak }, { memoryBytesMax: 'auto' })
+      pi.put('/proc/meminfo', `MemTotal: 1000000 kB\nMemAvailable: ${availableKb} kB\n`)
+      return watch(pi)(6)
+    }
+    t.match(await problemsWith(100, 50_000), /restarted, because it was about to use up/)
+    t.equal(await problemsWith(100, 200_000), '', 'the machine has room')
+    t.equal(await problemsWith(10, 50_000), '', 'another process is the cause')
+  },
+)

@@ -10,6 +10,7 @@ import {
   checkLyreTravels,
   envFileWarnings,
   inheritSettings,
+  refuseSecondCopy,
   secondCopyWarnings,
 } from '../../../../cli/subcommands/install/project-check.ts'
 import {
@@ -102,4 +103,11 @@ t.test('the first install of a package under a second name warns', async (t) => 
   t.same(await warningsWith('pump', '{"packageName":"pump"}'), [])
   t.match(await warningsWith('door', '{"packageName":"bell"}'), [/the package bell as door/])
   t.same(await warningsWith('clone', '{"packageName":"bell"}'), [])
+})
+
+t.test('a project is not installed beside the copy that --app has made', async (t) => {
+  const folder = `${t.testdir({ 'package.json': '{ "name": "shop" }', dist: {} })}/dist`
+  t.throws(() => refuseSecondCopy({ app: 'shop', folder }, { dist: ['shop'] }), /"name": "dist"/)
+  t.doesNotThrow(() => refuseSecondCopy({ app: 'dist', folder }, { dist: ['shop'] }))
+  t.doesNotThrow(() => refuseSecondCopy({ app: 'shop', folder }, { dist: ['other'] }))
 })
