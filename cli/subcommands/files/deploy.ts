@@ -1,7 +1,14 @@
 // `lyre deploy`: brings one version of a folder to the machines of a group, in stages.
 
+import { basename } from 'node:path'
+import type { Project } from '../../../project/model.ts'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
-import { deploy, deployBack, RolloutError } from '../../../src/libraries/files/index.ts'
+import {
+  type DeployOptions,
+  deploy,
+  deployBack,
+  RolloutError,
+} from '../../../src/libraries/files/index.ts'
 import { filesOnLoopback, guessPrograms, keylessWarnings } from '../../shared/app-programs.ts'
 import {
   integer,
@@ -17,13 +24,16 @@ import {
 import { stalePackageWarnings } from '../../shared/package-json.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
+import { projectOf } from '../../shared/project.ts'
+import { buildProject } from '../../shared/project-build.ts'
 import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
-import { visit } from '../../shared/subcommand-runner.ts'
+import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { defaultName } from '../../shared/user-identity.ts'
 import { PUBLISHER_HEADERS } from '../../shared/visitor-headers.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { mainWarnings, refuseOtherPackage } from '../install/installed-project.ts'
 import { DEFAULT_GROUP } from '../install/settings.ts'
+import { checkMachines, describeAbsent } from './project-deploy.ts'
 import { showReading } from './read-progress.ts'
 import { RolloutReport } from './rollout-report.ts'
 
@@ -53,10 +63,17 @@ interface DeploySettings extends NodeSettings {
   readonly wait?: number
 }
 
+/** What to deploy, and to which machines. */
+interface Source {
+  readonly folder: string | undefined
+  readonly group: string
+  readonly project?: Project
+}
+
 /** Declares the flags and the action of `lyre deploy`. */
 export function declare(subcommand: Subcommand): void {
   subcommand
-    .argument('[folder...]', 'the folder of the application')
+    .argument('[folder...]', 'the folder of the application (default: from lyre.jsonc)')
     .option('--group <group>', 'the group of the machines', (group: string) => [parseText(group)])
     .option('--data <path>', 'a file or folder in it that all versions share', listed)
     .option('--not-data <path>', 'one that an earlier --data has named by mistake', listed)
@@ -82,10 +99,13 @@ export function declare(subcommand: Subcommand): void {
   withNetwork(withJson(withName(subcommand, USER_NAME))).addHelpText(
     'after',
     `
+Without a folder, it builds the project of lyre.jsonc, and sends its code.
 The machines run lyre fetch --watch with --then and --check, or with --atomic.
 One machine tries the version first. A failure stops the rollout.
 
 Examples:
+  lyre deploy
+  lyre deploy --back
   lyre deploy shop --group FLEET --data shop.db --exclude .git
   lyre deploy shop --group FLEET --expect pi1,pi2,pi3 --probation 2m
   lyre deploy --back --group FLEET
@@ -95,12 +115,18 @@ Exit codes: 0: done; 1: a machine failed or is missing; 2: wrong usage.`,
   subcommand.setAction(run)
 }
 
-function run(
+async function run(
   settings: DeploySettings,
   io: ProcessIo,
   [folder, ...more]: readonly string[],
 ): Promise<number> {
-  const { group: [group] = [], name = defaultName(), back, exclude, data, notData } = settings
+  const { group: [group] = [], back } = settings
+  checkFileFlags(settings)
+  // A rollback is complete without a folder, so its --group says that the file is not meant.
+  const isComplete = folder !== undefined || (back && group !== undefined)
+  const project = isComplete ? undefined : projectOf(settings, io)
+  if (project !== undefined) return await deployProject(project, settings, io)
+
   if (group === undefined) {
     throw new UsageError(
       `name the group of the machines: --group GROUP. The default of lyre install is ${DEFAULT_GROUP}`,
@@ -112,8 +138,35 @@ function run(
     )
   if (folder === undefined && !back)
     throw new UsageError('name the folder to deploy, or add --back')
-  checkFileFlags(settings)
-  const warnings = folder === undefined || back ? [] : projectWarnings(folder, settings)
+  return await rollOut({ folder, group }, settings, io)
+}
+
+async function deployProject(
+  project: Project,
+  settings: DeploySettings,
+  io: ProcessIo,
+): Promise<number> {
+  const { app: folder, group, name } = project
+  for (const flag of ['group', 'as'] as const) {
+    if (settings[flag] === undefined) continue
+    throw new UsageError(
+      `${basename(project.file)} names the application and its group: leave out --${flag}, or name a folder`,
+    )
+  }
+
+  if (!settings.back) await buildProject(project, io)
+  const data = [...project.data, ...(settings.data ?? [])]
+  return await rollOut(
+    { folder, group, project },
+    { ...settings, group: [group], as: name, data },
+    io,
+  )
+}
+
+function rollOut(source: Source, settings: DeploySettings, io: ProcessIo): Promise<number> {
+  const { folder, group, project } = source
+  const { name = defaultName(), back } = settings
+  const warnings = folder === undefined || back ? [] : projectWarnings(folder, settings, project)
   const options = { want: [], headers: PUBLISHER_HEADERS }
   return visit({ ...settings, name, options }, io, async (visit) => {
     const { lyre, network, signal, print, warn, printError } = visit
@@ -126,9 +179,8 @@ function run(
     const reading = showReading(visit)
     const stages = {
       signal,
-      expect: settings.expect,
       batch: settings.batch,
-      probationMs: settings.probation,
+      probationMs: settings.probation ?? project?.probationMs,
       waitMs: settings.wait,
       onRollout: report.update.bind(report),
     }
@@ -139,30 +191,29 @@ function run(
     })
     try {
       await lyre.start({ signal })
+      const expect = project ? await checkMachines(visit, project, settings) : settings.expect
       const rollout =
         folder === undefined || back
           ? await deployBack(lyre, group, {
               ...stages,
+              expect,
               name:
                 settings.as ?? (folder && lyre.disk.path.basename(lyre.disk.path.resolve(folder))),
             })
           : await deploy(lyre, group, folder, {
               ...stages,
-              name: settings.as,
-              exclude,
-              data,
-              notData,
-              packages: settings.withoutPackages ? false : settings.packages,
-              facts: { withoutNode: settings.withoutNode },
-              onInstallation(facts, peer) {
-                if (!settings.replace) refuseOtherPackage(folder, facts, peer.name)
-                for (const text of mainWarnings(folder, facts))
-                  warn(sanitize(`${peer.name}: ${text}`))
-              },
+              ...versionOptions(visit, folder, settings, project),
+              expect,
               onProgress: reading.onProgress,
             })
+
+      const missing = (project?.machines ?? [])
+        .map((machine) => machine.name)
+        .filter((machine) => !rollout.machines.some(({ peer }) => peer.name === machine))
+      if (project && missing.length > 0)
+        throw new RolloutError(describeAbsent(project, missing), { ...rollout, missing })
       report.end(rollout, true)
-      if (settings.expect === undefined) report.warnOfAbsent(rollout)
+      if (expect === undefined) report.warnOfAbsent(rollout)
       return 0
     } catch (error) {
       if (error instanceof RolloutError) report.end(error.rollout, false)
@@ -175,6 +226,30 @@ function run(
       reading.clear()
     }
   })
+}
+
+/** The options that say what the version contains, and which machines it fits. */
+function versionOptions(
+  { warn }: Visit,
+  folder: string,
+  settings: DeploySettings,
+  project?: Project,
+): DeployOptions {
+  const { exclude, data, notData, withoutNode } = settings
+  return {
+    name: settings.as,
+    folderName: project?.name,
+    exclude,
+    data,
+    notData,
+    packages: settings.withoutPackages ? false : settings.packages,
+    facts: { withoutNode, exclude: project?.exclude },
+    onInstallation(facts, peer) {
+      if (!settings.replace) refuseOtherPackage(folder, facts, peer.name)
+      if (project !== undefined) return
+      for (const text of mainWarnings(folder, facts)) warn(sanitize(`${peer.name}: ${text}`))
+    },
+  }
 }
 
 /** @throws UsageError if the flags that choose the files contradict each other, or --back. */
@@ -194,8 +269,14 @@ function checkFileFlags(settings: DeploySettings): void {
 }
 
 /** Names what may go wrong on the machines, as far as the files on this computer show it. */
-function projectWarnings(folder: string, { withoutPackages }: DeploySettings): string[] {
-  const programs = guessPrograms(folder)
+function projectWarnings(
+  folder: string,
+  { withoutPackages }: DeploySettings,
+  project?: Project,
+): string[] {
+  const programs =
+    project?.programs.flatMap(({ kind, command }) => (kind === 'run' ? command.slice(0, 1) : [])) ??
+    guessPrograms(folder)
   return [
     ...keylessWarnings(folder, programs),
     ...filesOnLoopback(folder, programs).map(

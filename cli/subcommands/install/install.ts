@@ -5,6 +5,7 @@ import { basename, resolve } from 'node:path'
 import { UsageError } from '../../../src/index.ts'
 import { ownCommand } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
+import { projectOf } from '../../shared/project.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { perform } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
@@ -12,6 +13,7 @@ import { readMembership } from './admission.ts'
 import { packLyre } from './bootstrap.ts'
 import { portableDataPath } from './data-paths.ts'
 import { type InstallFlags, withInstallFlags } from './flags.ts'
+import { installProject } from './fleet/project-install.ts'
 import { packageOf } from './lyre-package-files.ts'
 import { createInstaller } from './machine/installer.ts'
 import { typedWord } from './machine/systemd-units.ts'
@@ -35,11 +37,15 @@ export function declare(subcommand: Subcommand): void {
   subcommand.addHelpText(
     'after',
     `
-Each machine needs Linux with systemd, Node.js, and ssh as root or with sudo. It
-remembers its settings, so a later run needs only --app. Run it again to upgrade
-Lyre, or to finish after a power cut.
+Each machine needs Linux with systemd, Node.js, and ssh as root or with sudo. Run
+it again to change settings, to upgrade Lyre, or to finish after a power cut.
+
+Without --app, it builds the project of lyre.jsonc, and installs its machines
+or the named ones. With --app, the settings are flags that a machine remembers.
 
 Examples:
+  lyre install
+  lyre install pi-2 --replace
   lyre install pi-1.local pi-2.local pi-3.local --app app
   lyre install pi-1.local --app app --program door,light --env MODE=night
   lyre install pi-1.local --app app --settings-only --env TOKEN=new
@@ -52,6 +58,19 @@ Exit codes: 0: all machines are ok; 1: one is not; 2: wrong usage.`,
 }
 
 async function run(flags: InstallFlags, io: ProcessIo, given: readonly string[]): Promise<number> {
+  if (flags.settingsOnly && flags.remove) throw new UsageError('choose --settings-only or --remove')
+  if (flags.open) throw new UsageError('updates need a sealed network: leave out --open')
+  const project = flags.app === undefined ? projectOf(flags, io) : undefined
+  return await (project
+    ? installProject(project, flags, io, given)
+    : installHosts(flags, io, given))
+}
+
+async function installHosts(
+  flags: InstallFlags,
+  io: ProcessIo,
+  given: readonly string[],
+): Promise<number> {
   const hosts = [...new Set(given)]
   const { app, folder } = checkUsage(flags, hosts)
   const data = flags.data?.map((path) => portableDataPath(folder, path))
@@ -140,7 +159,10 @@ function checkUsage(
   hosts: readonly string[],
 ): { app: string; folder: string } {
   const { app: folder, local = false } = flags
-  if (folder === undefined) throw new UsageError('name the folder of the application: --app FOLDER')
+  if (folder === undefined)
+    throw new UsageError(
+      'there is no lyre.jsonc: run lyre init, or name the folder of the application: --app FOLDER',
+    )
   if (hosts.length > 0 === local) {
     throw new UsageError(
       local
@@ -155,13 +177,11 @@ function checkUsage(
   if (flags.invitation !== undefined && !local)
     throw new UsageError('--invitation goes with --local')
   if (flags.root && flags.withoutRoot) throw new UsageError('choose --root or --without-root')
-  if (flags.settingsOnly && flags.remove) throw new UsageError('choose --settings-only or --remove')
   if (flags.settingsOnly && flags.data) {
     throw new UsageError(
       '--data goes with the code: leave out --settings-only, or use lyre deploy --data',
     )
   }
-  if (flags.open) throw new UsageError('updates need a sealed network: leave out --open')
   const app = basename(resolve(folder))
   if (!PLAIN_NAME.test(app)) {
     throw new UsageError(

@@ -5,27 +5,45 @@ import { createInterface } from 'node:readline'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { bootstrapOf, PASSWORD_PROMPT } from './bootstrap.ts'
 import type { Installer } from './machine/installer.ts'
+import { typedWord } from './machine/systemd-units.ts'
 import { PREFIX, type Reply, type Request } from './remote-installer.ts'
 
 /** The methods of an installer, here or on another machine. */
 export type Target = Pick<Installer, keyof Installer>
 
-interface SshOptions extends Pick<ProcessIo, 'variables' | 'signal'> {
+export interface SshOptions extends Pick<ProcessIo, 'variables' | 'signal'> {
   readonly app: string
   /** Lyre's own files, as packed by packLyre(). */
   readonly pack: Uint8Array
   /** @param attempt 1, and one more after each wrong password. */
   readonly askPassword: (attempt: number) => Promise<string>
+  /** Lets ssh fail in place of a prompt, or of a long wait for the machine. */
+  readonly isBatch?: boolean
+}
+
+/** ssh has not logged in. After `refused`, an answer to one of its prompts may help. */
+export class LoginError extends Error {
+  readonly kind: 'unreachable' | 'host-key' | 'refused'
+
+  constructor(kind: LoginError['kind'], lines: readonly string[]) {
+    super(lines.join('\n'))
+    this.kind = kind
+  }
 }
 
 /** Keep-alive options. Without them, ssh waits for hours for a machine that has lost power. */
 const KEEP_ALIVE = ['-o', 'ServerAliveInterval=10', '-o', 'ServerAliveCountMax=6']
+const BATCH_MODE = ['-o', 'BatchMode=yes', '-o', 'ConnectTimeout=20']
 const ERROR_LINES_MAX = 20
+/** The exit code of ssh for its own errors. */
+const SSH_FAILED = 255
+const NOT_STARTED = 'cannot start the installer with ssh and sudo'
 
 /** Uses one connection, so ssh asks for a password or passphrase at most once. @throws Error with the last error lines of ssh or sudo. */
 export async function connect(host: string, options: SshOptions): Promise<Target> {
   const { app, pack, variables, signal, askPassword } = options
-  const child = spawn('ssh', ['-T', ...KEEP_ALIVE, '--', host, 'sh'], { env: variables, signal })
+  const flags = ['-T', ...KEEP_ALIVE, ...(options.isBatch ? BATCH_MODE : [])]
+  const child = spawn('ssh', [...flags, '--', host, 'sh'], { env: variables, signal })
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
   const closed = new Promise((resolve) => child.on('close', resolve))
   const errors: string[] = []
@@ -54,22 +72,20 @@ export async function connect(host: string, options: SshOptions): Promise<Target
       if (error !== undefined) throw new Error(error)
       return result
     }
-    await closed
+    const exitCode = await closed
     signal.throwIfAborted()
+    const lastErrors = errors.filter(Boolean).slice(-ERROR_LINES_MAX)
+    if (!isConnected && exitCode === SSH_FAILED) throw loginErrorOf(host, lastErrors)
     const what = isConnected
       ? 'the connection has ended. Run the same command again to finish the installation'
-      : 'cannot start the installer with ssh and sudo'
-    throw new Error([what, ...errors.filter(Boolean).slice(-ERROR_LINES_MAX)].join('\n'))
+      : NOT_STARTED
+    throw new Error([what, ...lastErrors].join('\n'))
   }
 
   const close = async (): Promise<void> => {
     child.stdin.end()
     await closed
   }
-  const remote =
-    (method: Request['method']) =>
-    (...args: readonly unknown[]) =>
-      exchange(`${JSON.stringify({ method, args })}\n`) as Promise<never>
   try {
     await exchange(bootstrapOf(app, pack))
     isConnected = true
@@ -79,6 +95,14 @@ export async function connect(host: string, options: SshOptions): Promise<Target
     await close()
     throw error
   }
+  return targetOf(exchange, close)
+}
+
+function targetOf(exchange: (line: string) => Promise<unknown>, close: Target['close']): Target {
+  const remote =
+    (method: Request['method']) =>
+    (...args: readonly unknown[]) =>
+      exchange(`${JSON.stringify({ method, args })}\n`) as Promise<never>
   return {
     look: remote('look'),
     build: remote('build'),
@@ -94,4 +118,23 @@ export async function connect(host: string, options: SshOptions): Promise<Target
     remove: remote('remove'),
     close,
   }
+}
+
+/** @param errors the lines that ssh has printed. */
+function loginErrorOf(host: string, errors: readonly string[]): LoginError {
+  const text = errors.join('\n')
+  if (!text.includes('REMOTE HOST IDENTIFICATION HAS CHANGED')) {
+    const isUnreachable = /^ssh: (connect to host|Could not resolve)/m.test(text)
+    return new LoginError(isUnreachable ? 'unreachable' : 'refused', [NOT_STARTED, ...errors])
+  }
+
+  // ssh knows the machine by another name if its configuration has an alias or a port.
+  const name = /host key for (\S+) has changed/i.exec(text)?.[1] ?? host.replace(/.*@/, '')
+  const file = /^Offending .* in (.+):\d+/m.exec(text)?.[1]
+  const words = [...(file === undefined ? [] : ['-f', file]), '-R', name].map(typedWord)
+  return new LoginError('host-key', [
+    `the ssh host key of ${name} has changed`,
+    `If you have given it a new SD card, remove the old key: ssh-keygen ${words.join(' ')}`,
+    'If not, another machine may be posing as it: do not install.',
+  ])
 }

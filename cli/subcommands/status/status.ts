@@ -1,5 +1,6 @@
 // `lyre status`: what is wrong in the whole installation, in one table and in the exit code.
 
+import type { Project } from '../../../project/model.ts'
 import {
   describeNoticers,
   findingsOf,
@@ -22,15 +23,18 @@ import {
 import { FIREWALL_ADVICE } from '../../shared/incomplete-results.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
+import { projectOf } from '../../shared/project.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { commaSeparated } from '../../shared/subcommand.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
+import { findMachines } from '../install/fleet/comparison.ts'
 import { type DeviceRow, listingOf } from './device-presence.ts'
 import { findDuplicateServers, withDuplicateServers } from './duplicate-servers.ts'
 import { isUnconnected, type NodeSearch, searchNodes } from './node-search.ts'
 import { type Row, type Survey, surveyOf } from './node-summary.ts'
+import { describeMachines, type ProjectSurvey, withMachines } from './project-survey.ts'
 
 /** The flags of `lyre status`. */
 interface StatusSettings extends NodeSettings, WaitSettings {
@@ -90,6 +94,9 @@ The exit code is 0 if all is well. It is 1 if a node has a problem or is
 missing, or if the answer may be incomplete. Warnings and unknown nodes fail
 nothing.
 
+With lyre.jsonc, each of its machines and programs has to be here. Other
+differences from the file are named, and fail nothing.
+
 With a list of devices, each device except the owners has to be here. Once that
 list is enforced, --expect takes only names and whole uuids.
 
@@ -102,6 +109,7 @@ Examples:
 }
 
 function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
+  const project = projectOf(settings, io)
   return visit(settings, io, async (visit) => {
     const { lyre, network, pause } = visit
     const { expect = [], optional = [], wait, searchMs: timeoutMs } = settings
@@ -117,8 +125,14 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
     const endAt = network.now + wait
     const search = () => searchNodes(lyre, { signal: visit.signal, timeoutMs })
     let synced = await search()
-    const takeSurvey = () =>
-      surveyOf(lyre, withDuplicateServers(lyre, watch.list()), expect, optional, synced)
+    const findInstalled = async () =>
+      project ? await findMachines(visit, project, endAt - network.now, timeoutMs) : []
+    let installations = await findInstalled()
+    const takeSurvey = (): ProjectSurvey => {
+      const all = withDuplicateServers(lyre, watch.list())
+      const survey = surveyOf(lyre, all, expect, optional, synced)
+      return project ? withMachines(survey, project, installations) : survey
+    }
     while (!isFinal(takeSurvey()) && network.now < endAt) await pause(POLL_MS)
     await findDuplicateServers(lyre, { signal: visit.signal, timeoutMs: wait })
     let survey = takeSurvey()
@@ -129,7 +143,7 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
       visit.warn(
         '--expect takes no pattern, because that cannot say who is missing: list the names',
       )
-    show(visit, survey)
+    show(visit, survey, project)
     showDoubts(visit, survey, synced, wait)
     if (settings.acknowledge) {
       if (!(await acknowledge(visit, watch, wait))) return 1
@@ -138,12 +152,13 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
     while (settings.watch) {
       await pause(WATCH_MS).catch(() => {})
       if (!synced.isComplete) synced = await search().catch(() => synced)
+      installations = await findInstalled().catch(() => installations)
       if (visit.signal.aborted) return 0
       const before = survey
       survey = takeSurvey()
       if (fingerprintOf(survey) === fingerprintOf(before)) continue
       visit.print('')
-      show(visit, survey)
+      show(visit, survey, project)
       showDoubts(visit, survey, synced, wait)
       await visit.output.ready()
     }
@@ -177,7 +192,7 @@ async function acknowledge(visit: Visit, watch: StatusWatch, waitMs: number): Pr
   return false
 }
 
-function show({ lyre, print, printJson }: Visit, survey: Survey): void {
+function show({ lyre, print, printJson }: Visit, survey: ProjectSurvey, project?: Project): void {
   const { nodes, causes, devices, doubts } = survey
   printJson({ reply: 'status', ...survey })
   // Do not split the table by width: the terminal wraps the long texts of its last column.
@@ -191,14 +206,17 @@ function show({ lyre, print, printJson }: Visit, survey: Survey): void {
     nodes.filter(({ state, device }) => state === 'missing' && device?.id === id)
   const off = missing.filter((row) => goneWith(row).length !== 1)
   const folded = new Set(off.flatMap(goneWith))
+  // A machine of the project file gets its advice below the table.
+  const isInFile = (row: DeviceRow) => project?.machines.some(({ name }) => name === row.name)
   const lines = [
     ...nodes.filter((row) => !folded.has(row)).flatMap(linesOf),
-    ...off.map((row) => lineOfMissing(row, goneWith(row), isCertain)),
+    ...off.map((row) => lineOfMissing(row, goneWith(row), isCertain && !isInFile(row))),
     ...causes.map(lineOfCause),
   ]
   const shown = (cells: readonly string[]) =>
     cells.filter((_, index) => devices !== undefined || HEADS[index] !== 'DEVICE')
   if (lines.length > 0) print(tableOf(shown(HEADS), lines.map(shown), layout))
+  if (project) for (const line of describeMachines(project, survey)) print(sanitize(line))
 }
 
 function showDoubts(
@@ -228,8 +246,9 @@ function showDoubts(
 }
 
 /** The parts of a survey whose change makes --watch print a new table. Times are left out. */
-function fingerprintOf({ nodes, devices }: Survey): string {
+function fingerprintOf({ nodes, devices, machines }: ProjectSurvey): string {
   return JSON.stringify([
+    machines,
     devices?.filter(isMissing),
     nodes.map(({ name, uuid, device, state, version, problems }) => [
       ...[name, uuid, device?.name, state, version],

@@ -1,0 +1,84 @@
+// Compares the installed machines in the network with the project file.
+
+import { basename, dirname, relative } from 'node:path'
+import type { Project } from '../../../../project/model.ts'
+import { findInstallations, type Installation } from '../../../../src/libraries/files/index.ts'
+import { ownCommand } from '../../../shared/flags.ts'
+import type { Visit } from '../../../shared/subcommand-runner.ts'
+import { typedWord } from '../machine/systemd-units.ts'
+import { type Difference, differencesOf } from '../settings-facts.ts'
+
+const POLL_MS = 200
+
+/** A machine of the file, or one that has the application although the file lacks it. */
+export interface MachineComparison {
+  readonly name: string
+  readonly state: 'ok' | 'differs' | 'missing' | 'unlisted'
+  readonly differences: readonly Difference[]
+}
+
+/**
+ * Finds the machines that have the application.
+ * @param waitMs how long to wait for missing machines.
+ * @param timeoutMs how long to wait for the answers of nodes that are here.
+ */
+export async function findMachines(
+  { lyre, network, signal, pause }: Visit,
+  { group, name, machines }: Project,
+  waitMs = 0,
+  timeoutMs?: number,
+): Promise<readonly Installation[]> {
+  const endAt = network.now + waitMs
+  for (;;) {
+    const { items } = await findInstallations(lyre, group, name, { signal, timeoutMs })
+    const isComplete = machines.every((one) => items.some(({ peer }) => peer.name === one.name))
+    if (isComplete || network.now >= endAt) return items
+    await pause(POLL_MS)
+  }
+}
+
+export function compareMachines(
+  project: Project,
+  installations: readonly Installation[],
+): MachineComparison[] {
+  const listed = project.machines.map((machine): MachineComparison => {
+    const { name } = machine
+    const found = installations.filter(({ peer }) => peer.name === name)
+    if (found.length === 0) return { name, state: 'missing', differences: [] }
+    const differences = found.flatMap((facts) => differencesOf(project, machine, facts))
+    return { name, state: differences.length === 0 ? 'ok' : 'differs', differences }
+  })
+  const unlisted = installations
+    .filter(({ peer }) => !listed.some(({ name }) => name === peer.name))
+    .map(({ peer }): MachineComparison => ({ name: peer.name, state: 'unlisted', differences: [] }))
+  return [...listed, ...unlisted]
+}
+
+/** The names of the machines that have one of these states. */
+export function namesWith(
+  machines: readonly MachineComparison[],
+  ...states: readonly MachineComparison['state'][]
+): string[] {
+  return machines.filter(({ state }) => states.includes(state)).map(({ name }) => name)
+}
+
+export function describeDifferences({ name, differences }: MachineComparison): string {
+  return `${name} ${differences.map(({ text }) => text).join(', ')}`
+}
+
+export function describeUnlisted(project: Project, name: string): string {
+  return `${name} runs ${project.name} and gets its deploys, but is not in ${basename(project.file)}. To end that, run: ${removalCommand(project, name)}`
+}
+
+/** Removes the application from a machine that the file no longer has. */
+export function removalCommand(project: Project, name: string): string {
+  return `${ownCommand()} install ${typedWord(`${name}.local`)} --app ${project.name} --remove`
+}
+
+/** A command for the user to type. It names the file unless that is the usual one. */
+export function commandFor({ file }: Project, ...words: readonly string[]): string {
+  const path = relative('.', file)
+  const isUsual = basename(path) === 'lyre.jsonc' && /^[./\\]+$/.test(dirname(path))
+  const all = isUsual ? words : [...words, '--project', path]
+  return `${ownCommand()} ${all.map(typedWord).join(' ')}`
+}

@@ -1,0 +1,145 @@
+// `lyre install` with a project file: connects to all machines, plans, and then changes them.
+
+import type { Project, ProjectMachine } from '../../../../project/model.ts'
+import type { ProcessIo } from '../../../shared/process-io.ts'
+import { buildProject } from '../../../shared/project-build.ts'
+import { perform, type VisitHooks, visit } from '../../../shared/subcommand-runner.ts'
+import { sanitize } from '../../../terminal/control-characters.ts'
+import { networkFlags, readMembership } from '../admission.ts'
+import { packLyre } from '../bootstrap.ts'
+import type { InstallFlags } from '../flags.ts'
+import { packageOf } from '../lyre-package-files.ts'
+import { createInstaller } from '../machine/installer.ts'
+import { compare, remove } from '../machine-setup.ts'
+import { Passwords } from '../sudo-passwords.ts'
+import { commandFor, findMachines } from './comparison.ts'
+import { Connections } from './connections.ts'
+import { findMoves, type Move, reviewMove } from './moves.ts'
+import { InstallReport } from './report.ts'
+import { type Connected, type FleetRun, installAll, setupOf } from './rollout.ts'
+import { chooseMachines, flagsToRepeat } from './usage.ts'
+
+/** @returns the exit code. @throws UsageError before any machine is changed. */
+export async function installProject(
+  project: Project,
+  flags: InstallFlags,
+  io: ProcessIo,
+  words: readonly string[],
+): Promise<number> {
+  const machines = chooseMachines(project, flags, words)
+  if (!flags.remove && !flags.settingsOnly) await buildProject(project, io)
+
+  return await perform(flags, io, async (hooks) => {
+    const { signal } = hooks
+    const pack = packLyre(packageOf(io.file))
+    const options = { app: project.name, pack, signal, variables: io.variables }
+    const connections = new Connections(options, new Passwords(io))
+    const run: FleetRun = {
+      project,
+      flags,
+      io: { ...io, signal },
+      names: new Set(),
+      rollout: { deploys: new Map(), hasPassedProbation: false },
+      report: new InstallReport(hooks, machines),
+      open: async ({ ssh }) =>
+        flags.local ? createInstaller(project.name, io) : connections.open(ssh),
+    }
+
+    try {
+      if (!flags.local) hooks.print(`connecting to ${machines.map(({ ssh }) => ssh).join(', ')}`)
+      const connected = await connectAll(run, machines)
+      if (flags.remove) await removeAll(run, connected)
+      else if (connected.length > 0) await planAndInstall(run, connected, hooks)
+    } finally {
+      await connections.close()
+    }
+
+    signal.throwIfAborted()
+    if (!run.report.end(project, flagsToRepeat(flags))) return 1
+    if (flags.remove || flags.dryRun || flags.local) return 0
+    const split = await compare(
+      run.flags,
+      run.io,
+      new Set(project.machines.map(({ name }) => name)),
+    )
+    if (split) hooks.warn(sanitize(split))
+    hooks.print(`Send the next version with: ${commandFor(project, 'deploy')}`)
+    return 0
+  })
+}
+
+/** All prompts of ssh and sudo come here, so that the user can leave during the rest. */
+async function connectAll(
+  run: FleetRun,
+  machines: readonly ProjectMachine[],
+): Promise<Connected[]> {
+  const attempts = await Promise.all(
+    machines.map(
+      async (machine): Promise<Connected | { machine: ProjectMachine; error: Error }> => {
+        try {
+          const target = await run.open(machine)
+          return { machine, target, findings: await target.look() }
+        } catch (error) {
+          return { machine, error: error as Error }
+        }
+      },
+    ),
+  )
+  run.io.signal.throwIfAborted()
+
+  // Errors are printed only now, because they would hide a prompt.
+  for (const one of attempts) if ('error' in one) run.report.fail(one.machine, one.error)
+  return attempts.filter((one) => 'target' in one)
+}
+
+async function removeAll(run: FleetRun, connected: readonly Connected[]): Promise<void> {
+  for (const { machine, target } of connected) {
+    await remove(setupOf(run, machine, target)).then(
+      (result) => run.report.pass(machine, result),
+      (error) => run.report.fail(machine, error),
+    )
+  }
+}
+
+async function planAndInstall(
+  run: FleetRun,
+  connected: readonly Connected[],
+  hooks: VisitHooks,
+): Promise<void> {
+  const membership = await readMembership(run.flags, run.io)
+  const moves = await planMoves(run, connected, hooks)
+  await installAll(run, connected, moves, membership)
+}
+
+async function planMoves(
+  { project, flags, io }: FleetRun,
+  connected: readonly Connected[],
+  { warn }: VisitHooks,
+): Promise<Move[]> {
+  const installed = new Map<string, readonly string[]>()
+  const note = (machine: string, programs: readonly { readonly name: string }[] = []): void =>
+    void installed.set(
+      machine,
+      programs.map(({ name }) => name),
+    )
+  if (flags.key !== undefined && connected.some(({ findings }) => findings.isBooted)) {
+    await visit({ ...networkFlags(flags), isObserver: true }, io, async (visitor) => {
+      await visitor.lyre.start({ signal: visitor.signal })
+      for (const { peer, services } of await findMachines(visitor, project))
+        note(peer.name, services)
+      return 0
+    })
+    io.signal.throwIfAborted()
+  }
+
+  // The network knows a renamed machine by its former name.
+  for (const { findings } of connected)
+    if (findings.units.length > 0) installed.delete(findings.settings.name ?? findings.hostName)
+  for (const { machine, findings } of connected) note(machine.name, findings.settings.programs)
+
+  const machines = connected.map(({ machine }) => machine)
+  const names = machines.map(({ name }) => name)
+  const moves = findMoves(project, machines, installed)
+  for (const notice of moves.map((move) => reviewMove(project, move, names))) warn(sanitize(notice))
+  return moves
+}
