@@ -3,6 +3,7 @@
 import { systemHost } from './host/system/index.ts'
 import { startAsProgram } from './host/system/signal-handling.ts'
 import { userKeyFile, userVariables } from './host/system/user-key-path.ts'
+import { withDevNetwork } from './node/dev-network.ts'
 import { withVariables } from './node/environment-options.ts'
 import { Lyre } from './node/lyre.ts'
 import type { LyreOptions } from './node/options.ts'
@@ -15,7 +16,7 @@ import type { NetworkKey } from './node/security/network-key.ts'
  * @throws UsageError if an option is wrong.
  */
 export function createLyre(options: LyreOptions = {}): Lyre {
-  return new Lyre(options, systemHost)
+  return new Lyre(withDevNetwork(options, userVariables), systemHost)
 }
 
 /**

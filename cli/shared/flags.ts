@@ -11,6 +11,7 @@ import {
   type TextSettings,
   withOption,
 } from '../../src/node/flag-options.ts'
+import { withDev } from './dev-flag.ts'
 import { type KeySettings, withKey } from './key-flags.ts'
 import type { HttpAddress, MetricsSettings } from './metrics-server.ts'
 import { createFlag, NodeFlag, repeated, SharedFlag } from './subcommand.ts'
@@ -98,7 +99,7 @@ export interface MinimumWaitSettings {
 
 /** Adds the flags that choose the network. --help lists them below all others. */
 export function withNetwork(command: Command): Command {
-  command.optionsGroup(NETWORK)
+  withDev(command.optionsGroup(NETWORK))
   for (const [key, row] of ROWS) {
     if (key === 'key') withKey(command)
     else if (key !== 'name') command.addOption(new NodeFlag(row))

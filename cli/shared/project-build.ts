@@ -6,9 +6,11 @@ import { delimiter, dirname, join } from 'node:path'
 import { checkApp, copyIncluded } from '../../project/app-folder.ts'
 import type { Project } from '../../project/model.ts'
 import type { ProcessIo } from './process-io.ts'
+import { startGuard } from './processes/orphan-guard.ts'
 import { HAS_GROUPS, signalGroup } from './processes/process-group.ts'
+import { createMarker } from './processes/process-tree.ts'
 
-type BuildIo = Pick<ProcessIo, 'errors' | 'variables' | 'signal'>
+type BuildIo = Pick<ProcessIo, 'errors' | 'variables' | 'signal' | 'file'>
 
 /**
  * Runs `build`, copies `include`, and checks that the programs exist. The build prints to
@@ -27,14 +29,17 @@ async function runBuild(command: string, root: string, io: BuildIo): Promise<voi
   // Windows calls it Path.
   const pathName = Object.keys(variables).find((name) => /^path$/i.test(name)) ?? 'PATH'
   const path = [...binFoldersOf(root), variables[pathName] ?? []].flat().join(delimiter)
+  const marker = createMarker()
+  const guard = startGuard(io.file, marker)
   const child = spawn(command, {
     cwd: root,
-    env: { ...variables, [pathName]: path },
+    env: { ...variables, [pathName]: path, [marker]: '1' },
     shell: true,
     detached: HAS_GROUPS,
     stdio: ['ignore', 'pipe', 'pipe'],
     windowsHide: true,
   })
+  if (child.pid !== undefined) guard.watch(child.pid)
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding('utf8').on('data', (text: string) => errors.write(text))
   }
@@ -43,9 +48,10 @@ async function runBuild(command: string, root: string, io: BuildIo): Promise<voi
     if (child.pid !== undefined) signalGroup(child.pid, 'SIGKILL')
   }
   signal.addEventListener('abort', stop)
-  const [code, killedBy] = await once(child, 'close').finally(() =>
-    signal.removeEventListener('abort', stop),
-  )
+  const [code, killedBy] = await once(child, 'close').finally(() => {
+    signal.removeEventListener('abort', stop)
+    guard.release()
+  })
 
   signal.throwIfAborted()
   if (code === 0) return

@@ -123,7 +123,7 @@ function web(settings: WebSettings, io: ProcessIo): Promise<number> {
 }
 
 /** Joins a peer's group. If the node is at its group limit, it makes room by leaving the groups that contain only passive visitors. */
-function joinOrEvict(lyre: Lyre, peer: Peer, group: string): void {
+export function joinOrEvict(lyre: Lyre, peer: Peer, group: string): void {
   // Two observers that followed each other would join and leave groups forever.
   if (isPassiveVisitor(peer)) return
   tryJoin(lyre, group)

@@ -156,6 +156,9 @@ export const TEXT_OPTIONS = {
 /** Names a node that has no name from its program, a flag or LYRE_NAME. */
 export const DEFAULT_NAME_VARIABLE = 'LYRE_DEFAULT_NAME'
 
+/** `lyre dev` sets it for its programs, to the port and the key file of its network as JSON. */
+export const DEV_NETWORK_VARIABLE = 'LYRE_DEV_NETWORK'
+
 type ValueOf<Row> = Row extends { readonly parse: (text: string) => infer Value }
   ? Row extends { readonly repeats: true }
     ? readonly Value[]

@@ -16,6 +16,8 @@ type ProgramProcess = Pick<NodeJS.Process, 'on' | 'off' | 'exit' | 'listenerCoun
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 /** How long a program has for its own work after a signal has stopped its node. */
 const EXIT_MS = 2_000
+/** The same under `lyre dev`, for a program without a SIGTERM handler. Each edit waits for it. */
+const DEV_EXIT_MS = 50
 /** npm forwards a Ctrl-C that the program also gets directly. So signals within this time count as one. */
 const REPEAT_MS = 1_000
 
@@ -41,12 +43,17 @@ export async function startAsProgram(
     for (const signal of SIGNALS) own.off(signal, stop)
   }
   let stopped: Promise<void> | undefined
+  // A handler from once() that comes before ours is already gone when ours runs.
+  const hadHandler = own.listenerCount('SIGTERM') > 0
   const stop = () => {
+    const hasHandler = hadHandler || own.listenerCount('SIGTERM') > 1
+    const isDev = own === process && 'LYRE_DEV_NETWORK' in process.env
+    const exitMs = isDev && !hasHandler ? DEV_EXIT_MS : EXIT_MS
     // Without a handler, the next signal ends the process at once, also if a disk hangs.
     setTimeout(unlisten, REPEAT_MS).unref()
     endQuietly(own)
     // The timer fires only if something else keeps the process alive, such as an interval of the program.
-    stopped = node.stop().finally(() => setTimeout(own.exit, EXIT_MS).unref())
+    stopped = node.stop().finally(() => setTimeout(own.exit, exitMs).unref())
   }
   const listenToSignals = () => {
     // Do not replace the handlers, because Node.js drops a signal that is waiting for the removed ones.

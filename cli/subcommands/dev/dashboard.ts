@@ -1,0 +1,77 @@
+// The dashboard of `lyre dev`. It keeps its link, and stays up while the programs restart.
+
+import { randomBytes } from 'node:crypto'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { parseArgs } from 'node:util'
+import type { Project } from '../../../project/model.ts'
+import { createLyre, type Lyre, NetworkError } from '../../../src/index.ts'
+import { serveWeb, type WebServer } from '../../../web/server/index.ts'
+import { DEV_OWNER, dashboardPortOf, devFolderOf, devNetworkOf } from '../../shared/dev-folder.ts'
+import { asVisitor } from '../../shared/visitor-headers.ts'
+import { joinOrEvict } from '../web.ts'
+
+export class Dashboard {
+  readonly #port: number | undefined
+  readonly #print: (text: string) => void
+  #lyre: Lyre | undefined
+  #server: WebServer | undefined
+  #page: string | undefined
+
+  /** @param port the value of --listen. */
+  constructor(port: number | undefined, print: (text: string) => void) {
+    this.#port = port
+    this.#print = print
+  }
+
+  /** Starts the server, or starts it again if the project names another page. */
+  async serve(project: Project): Promise<void> {
+    const app = pageOf(project)
+    if (this.#server !== undefined && app === this.#page) return
+    const port = this.#server?.port ?? this.#port ?? dashboardPortOf(project)
+    await this.close()
+
+    const lyre = createLyre(asVisitor({ ...devNetworkOf(project), name: DEV_OWNER }, true))
+    lyre.on('join', ({ peer, group }) => joinOrEvict(lyre, peer, group))
+    this.#lyre = lyre
+    this.#page = app
+    const options = { app, token: tokenOf(project) }
+    this.#server = await serveWeb(lyre, { ...options, port }).catch((error) => {
+      if (!(error instanceof NetworkError) || this.#port !== undefined) throw error
+      this.#print(`port ${port} is taken, so the link differs this time: --listen chooses a port`)
+      return serveWeb(lyre, { ...options, port: 0 })
+    })
+    await lyre.start()
+
+    this.#print(`the dashboard is at ${this.#server.url}`)
+    if (app !== undefined) this.#print(`your page is at ${this.#server.joinUrl}`)
+  }
+
+  async close(): Promise<void> {
+    await this.#server?.close()
+    this.#server = undefined
+    await this.#lyre?.stop()
+  }
+}
+
+/** The first page that a program of the project serves with `lyre web --app`. */
+function pageOf({ programs, app }: Project): string | undefined {
+  for (const { kind, command, env } of programs) {
+    if (kind !== 'lyre' || command[0] !== 'web') continue
+    const options = { app: { type: 'string' } } as const
+    const { values } = parseArgs({ args: [...command], options, strict: false })
+    const page = values.app ?? env.get('LYRE_WEB_APP')
+    if (typeof page === 'string') return resolve(app, page)
+  }
+  return undefined
+}
+
+function tokenOf(project: Project): string {
+  const path = join(devFolderOf(project), 'token')
+  const kept = existsSync(path) ? readFileSync(path, 'utf8').trim() : ''
+  if (kept !== '') return kept
+
+  const token = randomBytes(16).toString('base64url')
+  writeFileSync(path, token, { mode: 0o600 })
+  return token
+}

@@ -1,0 +1,79 @@
+// The variables of a program in development. None of them leads to a real network, key or secret.
+
+import { readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { parseEnv } from 'node:util'
+import type { Project, ProjectMachine, ProjectProgram } from '../../../project/model.ts'
+import { DEV_NETWORK_VARIABLE, type Environment } from '../../../src/node/flag-options.ts'
+import { devNetworkOf, machinesFolderOf } from '../../shared/dev-folder.ts'
+
+export const DEV_ENV_FILE = '.env.development'
+
+/** What programs need of the user's shell. Any other variable may be a real secret. */
+const INHERITED = [
+  /^(PATH|HOME|USER|LOGNAME|SHELL|TMPDIR|LANG|LANGUAGE|LC_\w+|TZ|TERM|NO_COLOR|DEBUG)$/i,
+  /^(DISPLAY|WAYLAND_DISPLAY|XAUTHORITY|XDG_\w+|DBUS_\w+|(DY)?LD_LIBRARY_PATH|SSL_CERT_\w+)$/,
+  /^(NODE_(OPTIONS|PATH|DEBUG|EXTRA_CA_CERTS)|VSCODE_INSPECTOR_OPTIONS|JAVA_HOME)$/,
+  /^(PYTHON(PATH|HOME)|PYENV_\w+|VIRTUAL_ENV|CONDA_PREFIX)$/,
+  /^(SYSTEM(ROOT|DRIVE)|WINDIR|COMSPEC|PATHEXT|TE?MP|USER(PROFILE|NAME)|(LOCAL)?APPDATA)$/i,
+]
+
+/** The variables that all processes of a device have. */
+export function deviceVariables(
+  project: Project,
+  device: string,
+  shell: Environment,
+  own: Environment = {},
+): Environment {
+  const network = devNetworkOf(project, device)
+  return {
+    ...pick(shell, (name) => INHERITED.some((pattern) => pattern.test(name))),
+    ...own,
+    [DEV_NETWORK_VARIABLE]: JSON.stringify(network),
+    LYRE_INTERFACE: network.interface,
+    LYRE_PORT: String(network.beaconPort),
+    LYRE_KEY_FILE: network.networkKey,
+    LYRE_OPEN: '0',
+    LYRE_ALLOW_VOLATILE: '1',
+  }
+}
+
+/** The variables that the project gives a program. */
+export function programVariables(
+  project: Project,
+  machine: ProjectMachine,
+  program: ProjectProgram,
+): Environment {
+  const secrets = project.programs.flatMap((one) => one.secrets)
+  const isAllowed = (name: string): boolean =>
+    program.secrets.includes(name) || !secrets.includes(name)
+  // The preload hides .env only from Node.js. Other loaders skip a variable that is set.
+  const hidden = program.kind === 'lyre' ? Object.keys(readEnvFile(project, '.env')) : []
+
+  return {
+    ...Object.fromEntries(hidden.map((name) => [name, ''])),
+    LYRE_LOG_LEVEL: project.network.get('LYRE_LOG_LEVEL'),
+    ...Object.fromEntries([...machine.env, ...program.env]),
+    ...pick(readEnvFile(project, DEV_ENV_FILE), isAllowed),
+    LYRE_STATE: stateFolderOf(project, machine, program),
+  }
+}
+
+export function stateFolderOf(
+  project: Project,
+  machine: ProjectMachine,
+  program: ProjectProgram,
+): string {
+  return join(machinesFolderOf(project), machine.name, 'state', program.name)
+}
+
+function readEnvFile({ root }: Project, name: string): Environment {
+  const path = join(root, name)
+  // Python users often call their virtual environment .env.
+  if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return {}
+  return parseEnv(readFileSync(path, 'utf8').trimStart()) as Environment
+}
+
+function pick(variables: Environment, isWanted: (name: string) => boolean): Environment {
+  return Object.fromEntries(Object.entries(variables).filter(([name]) => isWanted(name)))
+}

@@ -1,0 +1,167 @@
+// One run of `lyre dev`: builds and starts the project, and again after each edit.
+
+import { createHash } from 'node:crypto'
+import { relative } from 'node:path'
+import { createInterface } from 'node:readline'
+import { isDeepStrictEqual, stripVTControlCharacters } from 'node:util'
+import { nodeNameOf, type Project } from '../../../project/model.ts'
+import { readProject } from '../../../project/read.ts'
+import { hideSecrets } from '../../../src/index.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { buildProject } from '../../shared/project-build.ts'
+import type { VisitHooks } from '../../shared/subcommand-runner.ts'
+import { Colours } from '../../terminal/colours.ts'
+import { colourDepth } from '../../terminal/terminal.ts'
+import { Dashboard } from './dashboard.ts'
+import { updateDeviceList } from './device-list.ts'
+import { startProcess } from './guarded-process.ts'
+import { prepareLaunches } from './launches.ts'
+import { SourceChanges } from './source-changes.ts'
+import { type Sources, scanSources } from './source-files.ts'
+import { Supervisor } from './supervisor.ts'
+import { executeLine, TYPING_HELP } from './typed-commands.ts'
+
+const POLL_MS = 250
+/** In a large project, the pause between scans is this many times as long as a scan. */
+const PAUSE_FACTOR = 20
+
+export interface SessionSettings {
+  readonly with?: readonly string[]
+  readonly listen?: number
+}
+
+export class DevSession {
+  readonly #settings: SessionSettings
+  readonly #io: ProcessIo
+  readonly #hooks: VisitHooks
+  readonly #supervisor: Supervisor
+  readonly #dashboard: Dashboard
+  readonly #changes: SourceChanges
+  readonly #colours = new Colours(colourDepth())
+  /** The last valid version of the file. */
+  #project: Project
+  /** The version of the file that runs, and the notes that were printed for it. */
+  #running: { readonly project: Project; readonly notes: readonly string[] } | undefined
+  #isRestartWanted = false
+
+  constructor(project: Project, settings: SessionSettings, io: ProcessIo, hooks: VisitHooks) {
+    this.#project = project
+    this.#settings = settings
+    this.#io = { ...io, signal: hooks.signal }
+    this.#hooks = hooks
+
+    const print = (text: string): void => this.#print(text)
+    this.#dashboard = new Dashboard(settings.listen, print)
+    this.#supervisor = new Supervisor({
+      print,
+      schedule: (ms, callback) => hooks.network.schedule(ms, callback),
+      start: (launch) => startProcess(launch, io.file, (line) => this.#print(line, launch.name)),
+    })
+    this.#changes = new SourceChanges(scanSources(project), (paths) =>
+      print(
+        `the build or a program seems to write ${this.#formatPaths(paths)}, so nothing restarts. If that was you, type "restart"`,
+      ),
+    )
+  }
+
+  /** @throws the reason of the signal, or the error that has prevented the first start. */
+  async run(): Promise<never> {
+    const lines = createInterface({ input: this.#io.input, terminal: false })
+    // Under nohup, the input cannot be read. The programs run without it.
+    this.#executeLines(lines).catch(() => {})
+    try {
+      for (;;) {
+        if (await this.#build()) await this.#restart()
+        await this.#waitForEdit()
+      }
+    } finally {
+      lines.close()
+      this.#io.input.destroy()
+      await Promise.all([this.#supervisor.replace([]), this.#dashboard.close()])
+    }
+  }
+
+  async #executeLines(lines: AsyncIterable<string>): Promise<void> {
+    const rebuild = (): void => {
+      this.#isRestartWanted = true
+    }
+    for await (const line of lines)
+      for (const answer of await executeLine(line, this.#supervisor, rebuild)) this.#print(answer)
+  }
+
+  /** @returns whether it has succeeded. */
+  async #build(): Promise<boolean> {
+    try {
+      this.#project = readProject(this.#project.file)
+      this.#supervisor.hold()
+      await buildProject(this.#project, this.#io)
+      return true
+    } catch (error) {
+      this.#report(error)
+      return false
+    } finally {
+      this.#changes.handleBuilt(this.#scan(), this.#hooks.network.now)
+    }
+  }
+
+  async #restart(): Promise<void> {
+    const project = this.#project
+    const before = this.#running
+    try {
+      const { launches, notes } = prepareLaunches(project, this.#settings.with ?? [], this.#io)
+      if (!isDeepStrictEqual(project, before?.project))
+        await updateDeviceList(project, this.#hooks.signal)
+      await this.#dashboard.serve(project)
+      await this.#supervisor.replace(launches)
+      this.#running = { project, notes }
+
+      for (const note of notes) if (!before?.notes.includes(note)) this.#print(note)
+      this.#print(`${project.name} has ${before ? 'restarted' : 'started'}`)
+      if (before === undefined) this.#print(TYPING_HELP)
+    } catch (error) {
+      if (before === undefined) throw error
+      this.#report(error)
+    }
+  }
+
+  async #waitForEdit(): Promise<void> {
+    const { network, pause } = this.#hooks
+    let scanMs = 0
+    let edits: string[] = []
+    while (edits.length === 0 && !this.#isRestartWanted) {
+      await pause(Math.max(POLL_MS, PAUSE_FACTOR * scanMs))
+      const startedAt = network.now
+      edits = this.#changes.takeEdits(this.#scan(), startedAt)
+      scanMs = network.now - startedAt
+    }
+
+    this.#isRestartWanted = false
+    if (edits.length > 0) this.#print(`changed: ${this.#formatPaths(edits)}`)
+  }
+
+  #scan(): Sources {
+    return scanSources(this.#project, this.#changes.sources)
+  }
+
+  #report(error: unknown): void {
+    this.#hooks.signal.throwIfAborted()
+    for (const line of hideSecrets((error as Error).message).split('\n')) this.#print(line)
+    this.#print(
+      `${this.#running ? 'the programs keep running' : 'nothing runs'} until you fix that`,
+    )
+  }
+
+  #formatPaths(paths: readonly string[]): string {
+    const shown = paths.slice(0, 3).map((path) => relative(this.#project.root, path))
+    return shown.join(', ') + (paths.length > 3 ? ` and ${paths.length - 3} more` : '')
+  }
+
+  #print(line: string, name = 'lyre dev'): void {
+    const widths = this.#project.machines.flatMap((machine) =>
+      machine.programs.map((program) => nodeNameOf(machine, program).length),
+    )
+    const id = createHash('sha256').update(name).digest('hex')
+    const prefix = this.#colours.paint(id, `${name.padEnd(Math.max(8, ...widths))} |`)
+    this.#hooks.output.write(`${prefix} ${stripVTControlCharacters(line)}\n`)
+  }
+}
