@@ -1,6 +1,6 @@
 // What a project wants in the list of devices. `lyre dev`, `lyre sim` and `lyre install` share it.
 
-import { EVERYONE, type Right } from '../protocol/devices/rights.ts'
+import { DEFAULT_RIGHTS, EVERYONE, type Right } from '../protocol/devices/rights.ts'
 import type { Grants, Project, ProjectMachine, ProjectProgram } from './model.ts'
 
 /** One rule of a role, as `lyre allow ROLE RIGHT PATTERN` adds it. */
@@ -16,9 +16,6 @@ export interface DeviceDescription {
   /** The plain names that its nodes may have. */
   readonly nodes: readonly string[]
 }
-
-/** A new list gives these rights to everyone, for the pattern `*`. */
-const INITIAL_RIGHTS: readonly Right[] = ['set', 'shout', 'append']
 
 /** The commands that act for a built-in role. Their machine needs that role's rights too. */
 const ROLES_OF_COMMANDS: ReadonlyMap<string, string> = new Map([
@@ -37,7 +34,7 @@ export function rulesOf(project: Project): RoleRule[] {
 
 /** The rights to take from `everyone` in a new list, for `*`, before rulesOf() are added. */
 export function withdrawnRightsOf(project: Project): readonly Right[] {
-  return project.roles.has(EVERYONE) ? INITIAL_RIGHTS : []
+  return project.roles.has(EVERYONE) ? DEFAULT_RIGHTS : []
 }
 
 /** The roles and reserved names of a machine. */

@@ -37,6 +37,9 @@ export const EVERYONE = 'everyone'
 /** The role of nodes that have only the network key. */
 export const KEY_ONLY = 'key-only'
 
+/** A new list gives these rights to everyone, for the pattern `*`. */
+export const DEFAULT_RIGHTS: readonly Right[] = ['set', 'shout', 'append']
+
 /** Whether one of the rules allows a right for a name. */
 export function covers(rules: readonly Rule[], right: string, name: string): boolean {
   for (const rule of rules) if (rule.right === right && matches(rule.pattern, name)) return true

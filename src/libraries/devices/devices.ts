@@ -1,6 +1,6 @@
 // Reads and changes the list of devices through a node.
 
-import type { Right } from '../../../protocol/devices/rights.ts'
+import type { Right, Rule } from '../../../protocol/devices/rights.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { checkInteger, checkSignal } from '../../base/argument-checks.ts'
 import { type Subscription, subscription } from '../../base/closable.ts'
@@ -108,6 +108,11 @@ export class Devices {
     options: SpreadOptions = {},
   ): Promise<Spread> {
     return this.#change(options, (editor) => editor.disallow(role, right, pattern ?? ''))
+  }
+
+  /** Replaces all rules of a role in one change, so that a right that stays is never missing. */
+  setRules(role: string, rules: readonly Rule[], options: SpreadOptions = {}): Promise<Spread> {
+    return this.#change(options, (editor) => editor.setRules(role, rules))
   }
 
   /** Locks a device out permanently. Revoking it again is harmless. @param device as for set(). */

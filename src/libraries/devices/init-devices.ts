@@ -2,7 +2,7 @@
 
 import { toHex } from '../../../protocol/base/bytes.ts'
 import { type Statement, signEntry } from '../../../protocol/devices/list-entries.ts'
-import { EVERYONE } from '../../../protocol/devices/rights.ts'
+import { DEFAULT_RIGHTS, EVERYONE } from '../../../protocol/devices/rights.ts'
 import { checkType } from '../../base/argument-checks.ts'
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
@@ -36,6 +36,8 @@ export interface InitOptions extends KeyFiles {
    * machines that already run.
    */
   readonly enforce?: boolean | undefined
+  /** Whether everyone may set, shout and append. Default: true. */
+  readonly defaultRules?: boolean | undefined
 }
 
 /** A new list of devices. */
@@ -49,7 +51,7 @@ export interface Founded {
 
 /** Implements initDevices(). */
 export async function initDevicesAt(host: Host, options: InitOptions): Promise<Founded> {
-  const known = { networkKey: true, deviceKey: true, name: true, enforce: true }
+  const known = { networkKey: true, deviceKey: true, name: true, enforce: true, defaultRules: true }
   refuseUnknownOptions('initDevices()', options, known)
   const name = checkDeviceName(options.name)
   const ciphers = await host.ciphers()
@@ -66,7 +68,8 @@ export async function initDevicesAt(host: Host, options: InitOptions): Promise<F
   const device = new OwnDevice(host, path, pair, network)
   device.prepare(ciphers)
   const { id, notary, list } = device
-  const rules = ['set', 'shout', 'append'].map((right) => ({ right, pattern: '*' }))
+  const hasDefaults = checkType('defaultRules', options.defaultRules, 'boolean') ?? true
+  const rules = (hasDefaults ? DEFAULT_RIGHTS : []).map((right) => ({ right, pattern: '*' }))
   const first: Statement[] = [
     { type: 'grant', device: id, name, roles: [], nodes: [], invitation: '', replaces: [] },
     { type: 'role', name: EVERYONE, rules, replaces: [] },

@@ -97,7 +97,9 @@ export class Recovery {
       (one) => one.id !== device.id && !this.#lost.some(({ id }) => id === one.id),
     )
     if (others.some((other) => other.name === this.#name)) {
-      throw new UsageError(`another device is called ${this.#name}: give this machine another name`)
+      throw new UsageError(
+        `another device is called ${this.#name}: give this machine another name, as in lyre devices recover --name NAME`,
+      )
     }
     this.list = listingOf(standing)
     this.absent = byName(
@@ -244,7 +246,9 @@ export async function openRecoveryAt(
   }
   const saved = readDeviceKey(host.storage, path)
   if ((saved?.network ?? network) !== network) {
-    throw new UsageError(`this recovery key is not that of the network to which ${path} belongs`)
+    throw new UsageError(
+      `this recovery key is not that of the network to which ${path} belongs: for a second network, give lyre pair --join and lyre devices recover another file with --key`,
+    )
   }
   const key = saved ?? { ...signingPairOf(ciphers), network: undefined }
   if (saved === undefined) writeDeviceKey(host.storage, path, key, options.networkKey)

@@ -143,12 +143,7 @@ export class ListEditor {
   /** Gives a role each of the rights for each of the patterns, in one change. */
   allow(role: string, rights: Some<Right>, patterns: Some<string>): void {
     const added = checkRules(role, rights, patterns)
-    const map = added.find(({ right, pattern }) => right === 'write' && !/[/*]/.test(pattern))
-    if (map !== undefined) {
-      throw new UsageError(
-        `a rule for writes names a map and a key, such as ${quoted(`${map.pattern}/*`)}`,
-      )
-    }
+    checkWrites(added)
     const { rules = [], heads = [], isContested } = this.standing.roles.get(role) ?? {}
     const fresh = added.filter((rule) => !rules.some((other) => isSameRule(other, rule)))
     if (fresh.length === 0 && !isContested) return
@@ -175,6 +170,21 @@ export class ListEditor {
       }
     }
     this.#sign({ type: 'role', name: role, rules: others, replaces: heads })
+  }
+
+  /** Replaces all rules of a role, in one change. */
+  setRules(role: string, wanted: readonly Rule[]): void {
+    if (!Array.isArray(wanted)) throw new UsageError(`rules has to be a list, not ${shown(wanted)}`)
+    const { rules = [], heads = [], isContested } = this.standing.roles.get(role) ?? {}
+    // Rules that stay are not checked, because a later version may have added their right.
+    const kept = rules.filter((rule) => wanted.some((other) => isSameRule(other, rule)))
+    const fresh = wanted
+      .filter((rule) => !kept.some((other) => isSameRule(other, rule)))
+      .map(({ right, pattern }) => checkRule(role, right, pattern))
+    checkWrites(fresh)
+
+    if (fresh.length === 0 && kept.length === rules.length && !isContested) return
+    this.#sign({ type: 'role', name: role, rules: [...kept, ...fresh], replaces: heads })
   }
 
   enforce(): void {
@@ -310,6 +320,14 @@ function checkRule(role: string, right: Right, pattern: string): Rule {
     )
   }
   return { right, pattern }
+}
+
+function checkWrites(rules: readonly Rule[]): void {
+  const map = rules.find(({ right, pattern }) => right === 'write' && !/[/*]/.test(pattern))
+  if (map === undefined) return
+  throw new UsageError(
+    `a rule for writes names a map and a key, such as ${quoted(`${map.pattern}/*`)}`,
+  )
 }
 
 function isSameRule(one: Rule, other: Rule): boolean {
