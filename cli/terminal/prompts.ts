@@ -1,5 +1,6 @@
 // Asks a person on the terminal, or reads the answers from standard input.
 
+import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
 import type { ReadStream } from 'node:tty'
 import { UsageError } from '../../src/index.ts'
@@ -50,4 +51,22 @@ export class Questions {
     this.#signal.removeEventListener('abort', this.#close)
     this.#close()
   }
+}
+
+/**
+ * Asks for yes or no, and releases the terminal afterwards, because ssh or sudo may ask next.
+ * @returns undefined if the input is no terminal. @throws the signal's reason on abort.
+ */
+export async function askYesOrNo(
+  { input, errors }: { readonly input: Readable; readonly errors: Writable },
+  question: string,
+  signal: AbortSignal,
+): Promise<boolean | undefined> {
+  if (!(input as Partial<ReadStream>).isTTY) return undefined
+  const lines = createInterface({ input, terminal: false, signal })
+  errors.write(`${question} (y/n) `)
+  const { value = '' } = await lines[Symbol.asyncIterator]().next()
+  lines.close()
+  signal.throwIfAborted()
+  return /^y(es)?$/i.test(value.trim())
 }

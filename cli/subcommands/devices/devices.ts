@@ -1,10 +1,9 @@
 // `lyre devices`: shows the device list. Its subcommands create the list, change a device, and replace owners.
 
-import { hideSecrets, UsageError } from '../../../src/index.ts'
+import { UsageError } from '../../../src/index.ts'
 import {
   createInvitation,
   type DeviceListing,
-  initDevices,
   type ListedDevice,
   type Spread,
 } from '../../../src/libraries/devices/index.ts'
@@ -12,6 +11,7 @@ import { integer, ownCommand, parsePath, parseText, withJson } from '../../share
 import { keyFileOf } from '../../shared/key-advice.ts'
 import { KEY_FLAG, withKeyFile } from '../../shared/key-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
+import { type ProjectSettings, projectOf } from '../../shared/project.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { perform } from '../../shared/subcommand-runner.ts'
 import { tableOf } from '../../terminal/table.ts'
@@ -20,11 +20,11 @@ import {
   reviewAfterChange,
   withDecision,
 } from '../map/unauthorized-entries.ts'
+import { createList, type NewListSettings } from './create-list.ts'
 import { declareEnforce } from './enforce.ts'
 import {
   type DescriptionSettings,
   type ListSettings,
-  machineName,
   withDescription,
   withDeviceKey,
   withList,
@@ -39,10 +39,7 @@ interface FileSettings {
   readonly json?: true
 }
 
-interface InitSettings extends FileSettings {
-  readonly name?: string
-  readonly enforce?: true
-}
+interface InitSettings extends FileSettings, NewListSettings, ProjectSettings {}
 
 interface InviteSettings extends FileSettings, DescriptionSettings {
   readonly count: number
@@ -188,21 +185,15 @@ function warningsFor(
 }
 
 function begin(settings: InitSettings, io: ProcessIo): Promise<number> {
-  return perform(settings, io, async ({ print, printJson }) => {
-    const { name = machineName(), enforce, deviceKey } = settings
-    const networkKey = keyFileOf(settings, io)
-    const founded = await initDevices({ networkKey, deviceKey, name, enforce })
+  const project = projectOf(settings, io)
+  return perform(settings, io, async (hooks) => {
+    const { print } = hooks
+    const founded = await createList(hooks, settings, io, project)
     const lyre = ownCommand()
-    printJson({ reply: 'init', name, file: networkKey, ...founded })
     print(
-      `This machine is ${name}, the owner of the list. Its own key is in ${hideSecrets(founded.deviceKey)}.`,
-    )
-    print(
-      'Write this recovery key on paper. You need it if this machine is lost, and it is not shown again:',
-    )
-    print(`\n  ${founded.recoveryKey}\n`)
-    print(
-      `Give roles their rights with ${lyre} allow. Then admit each machine: ${lyre} pair --as NAME --role ROLE.`,
+      project
+        ? `${lyre} install adds the rules of the project, and admits its machines.`
+        : `Give roles their rights with ${lyre} allow. Then admit each machine: ${lyre} pair --as NAME --role ROLE.`,
     )
     if (!founded.isEnforced) {
       print(

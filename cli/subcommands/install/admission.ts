@@ -8,7 +8,12 @@ import {
   readNetworkKey,
   UsageError,
 } from '../../../src/index.ts'
-import { devices, hasDevices, type ListedDevice } from '../../../src/libraries/devices/index.ts'
+import {
+  type DeviceListing,
+  devices,
+  hasDevices,
+  type ListedDevice,
+} from '../../../src/libraries/devices/index.ts'
 import { ownCommand } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
@@ -24,6 +29,7 @@ export interface Membership {
   readonly key: NetworkKey | undefined
   /** Undefined in a network with one shared key. */
   readonly devices: readonly ListedDevice[] | undefined
+  readonly revoked: DeviceListing['revoked']
 }
 
 /** The planned step that lets one machine join the network. */
@@ -46,13 +52,13 @@ export async function readMembership(flags: InstallFlags, io: ProcessIo): Promis
       : looksLikeKey(given)
         ? NetworkKey.parse(given)
         : readNetworkKey(given)
-  let listed: readonly ListedDevice[] | undefined
+  let listed: DeviceListing | undefined
   if (given !== undefined) {
     await visit(networkFlags(flags), io, async ({ lyre, signal }) => {
       if (!hasDevices(lyre)) return 0
       // Sync the device list first, because another owner may have assigned a name or revoked a key.
       if (!local && !flags.dryRun) await lyre.start({ signal }).then(() => lyre.synced({ signal }))
-      listed = devices(lyre).list().devices
+      listed = devices(lyre).list()
       return 0
     })
   } else if (!local) {
@@ -63,7 +69,7 @@ export async function readMembership(flags: InstallFlags, io: ProcessIo): Promis
       `--${flags.role ? 'role' : 'node'} is for a device that an owner admits over ssh: ${local ? 'leave it out' : `first run ${ownCommand()} devices init`}`,
     )
   }
-  return { key, devices: listed }
+  return { key, devices: listed?.devices, revoked: listed?.revoked ?? [] }
 }
 
 /** The flags for this command's own node. --group is removed, because it applies only to the installed machines. */

@@ -1,5 +1,6 @@
 // The flags of `lyre install`.
 
+import type { Command } from 'commander'
 import {
   listed,
   type NodeSettings,
@@ -11,6 +12,8 @@ import {
 } from '../../shared/flags.ts'
 import { commaSeparated, repeated, type Subcommand, withChoice } from '../../shared/subcommand.ts'
 import { type DescriptionSettings, withDescription } from '../devices/flags.ts'
+import { YES_HELP } from '../devices/project-rules.ts'
+import { type DecisionSettings, withDecision } from '../map/unauthorized-entries.ts'
 import { parseCapability } from './capabilities.ts'
 import { parseMemoryMax, parseRestartBlocked } from './health/limits.ts'
 import {
@@ -24,7 +27,10 @@ import {
 } from './settings.ts'
 
 /** The flags of `lyre install`. */
-export interface InstallFlags extends Omit<NodeSettings, 'group'>, DescriptionSettings {
+export interface InstallFlags
+  extends Omit<NodeSettings, 'group'>,
+    DescriptionSettings,
+    DecisionSettings {
   readonly app?: string
   readonly main?: readonly string[]
   /** One list of programs for each --program. */
@@ -47,6 +53,8 @@ export interface InstallFlags extends Omit<NodeSettings, 'group'>, DescriptionSe
   readonly as?: string
   readonly replace?: true
   readonly replaceSecret?: readonly string[]
+  readonly yes?: true
+  readonly prune?: true
   readonly dryRun?: true
   readonly remove?: true
   readonly local?: true
@@ -95,7 +103,7 @@ export function withInstallFlags(subcommand: Subcommand): void {
       parseName,
     )
   withHealthFlags(subcommand)
-  withDescription(subcommand)
+  withListFlags(subcommand)
     .option(
       '--replace',
       'replace the key of another network, the broken device with this name, or the application of another package',
@@ -141,4 +149,11 @@ function withHealthFlags(subcommand: Subcommand): void {
       parseMemoryMax,
     )
     .option('--without-node', 'accept a program that no longer keeps a node')
+}
+
+function withListFlags(subcommand: Subcommand): Command {
+  withDescription(subcommand)
+    .option('--yes', YES_HELP)
+    .option('--prune', 'with a project file: remove the rules and roles that it no longer has')
+  return withDecision(subcommand)
 }
