@@ -39,6 +39,7 @@ export function declare(subcommand: Subcommand): void {
     `
 It asks the updaters of lyre install, and needs the same key and right as a
 deploy. The lines go back to the last boot, also across crashes of a program.
+With lyre.jsonc, it shows that project, and also takes a PROGRAM alone.
 
 Examples:
   lyre output

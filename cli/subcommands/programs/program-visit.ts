@@ -11,9 +11,10 @@ import {
   withWait,
 } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
+import { projectOf } from '../../shared/project.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
-import type { Selection } from './targets.ts'
+import { type Selection, targetsIn } from './targets.ts'
 import { CLIENT_HEADER, UpdaterClient } from './updater-client.ts'
 
 const WAIT_MS = 4_000
@@ -43,6 +44,8 @@ export function visitPrograms(
   io: ProcessIo,
   act: (visit: ProgramVisit) => Promise<void>,
 ): Promise<number> {
+  const project = settings.group === undefined ? projectOf(settings, io) : undefined
+  const targets = project ? targetsIn(project, settings.targets) : settings.targets
   const options = { want: [], headers: { [CLIENT_HEADER]: 'yes' } }
   return visit({ ...settings, group: [], options, isObserver: true }, io, async (context) => {
     const client = new UpdaterClient(context)
@@ -52,7 +55,7 @@ export function visitPrograms(
     await act({
       ...context,
       client,
-      targets: settings.targets,
+      targets,
       group: settings.group?.[0],
       waitMs: settings.wait,
       hasFailed: () => hasFailed,

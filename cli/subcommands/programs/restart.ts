@@ -19,7 +19,8 @@ export function declare(subcommand: Subcommand): void {
     'after',
     `
 It asks the updater of lyre install, and needs the same key and right as a
-deploy. It waits until the program has loaded.
+deploy. It waits until the program has loaded. With lyre.jsonc, the name of a
+program is enough if only one machine runs it.
 
 Examples:
   lyre restart pi-1

@@ -1,5 +1,6 @@
 // The names of installed programs, and which of them a MACHINE[/PROGRAM] argument means.
 
+import type { Project } from '../../../project/model.ts'
 import type { Peer } from '../../../src/index.ts'
 
 /** A program on some machine. */
@@ -16,6 +17,18 @@ export interface Selection {
   /** Empty for all. */
   readonly targets: readonly string[]
   readonly group: string | undefined
+}
+
+/** In a project, no target means all its machines, and a program needs no machine. */
+export function targetsIn({ name: app, machines }: Project, words: readonly string[]): string[] {
+  if (words.length === 0)
+    return machines.flatMap(({ name, programs }) => (programs.length > 0 ? `${name}/${app}` : []))
+
+  return words.flatMap((word) => {
+    const hosts = machines.filter(({ programs }) => programs.some(({ name }) => name === word))
+    const isProgram = hosts.length > 0 && !machines.some(({ name }) => name === word)
+    return isProgram ? hosts.map(({ name }) => `${name}/${app}@${word}`) : word
+  })
 }
 
 /** The full name, which tells two applications on one machine apart: `pi-1/shop@door`. */
