@@ -22,7 +22,7 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
 import { formatSize } from '../../terminal/transfer-progress.ts'
 import { finishReplacement } from '../devices/replacement.ts'
-import { type Membership, networkFlags, planAdmission } from './admission.ts'
+import { type Admission, type Membership, networkFlags, planAdmission } from './admission.ts'
 import { checkPrograms, send } from './app-upload.ts'
 import type { InstallFlags } from './flags.ts'
 import { checkFleet, findDeploys } from './fleet-check.ts'
@@ -69,6 +69,8 @@ export interface Setup {
   /** The names already taken by earlier machines of this run. */
   readonly names: Set<string>
   readonly rollout: Rollout
+  /** Runs when all is prepared, right before the programs start. */
+  beforeSwitch?(): Promise<void>
   print(line: string): void
   warn(line: string): void
 }
@@ -78,6 +80,8 @@ export interface Rollout {
   /** By group, the deploys that were offered before the first machine stopped offering its own. */
   readonly deploys: Map<string, readonly VersionMetadata[]>
   hasPassedProbation: boolean
+  /** Resolves when the latest admission has ended. */
+  admitted?: Promise<unknown>
 }
 
 /** An installation has failed on a machine whose programs ran, so no further machine gets it. */
@@ -104,7 +108,7 @@ const ADDRESSES = ['mailboxPort', 'connect', 'gossipConnect'] as const
 /** Installs one machine. @throws Error whose first line is the cause, followed by details. */
 export async function install(given: Setup, membership: Membership): Promise<Result> {
   const setup = { ...given, flags: flagsOf(given) }
-  const { target, app, flags, io, names, print, warn } = setup
+  const { app, flags, names, print, warn } = setup
   const findings = await inspect(setup)
   const plan = await planMachine(setup, findings)
   const wanted = plan.settings
@@ -130,7 +134,7 @@ export async function install(given: Setup, membership: Membership): Promise<Res
   }
   const canLook = findings.isBooted && membership.key !== undefined && !flags.dryRun
   const { group: former } = findings.settings
-  if (canLook && code) await lookAtFleet(setup, group, group !== former)
+  if (canLook && code) await lookAtFleet(setup, group, group !== former && !setup.described)
   if (former !== undefined && group !== former) {
     warn(
       setup.described
@@ -140,19 +144,14 @@ export async function install(given: Setup, membership: Membership): Promise<Res
   }
 
   await code?.send()
-  await step(setup, [admission.what], () => admission.perform?.(target, settings, io.signal))
-  if (admission.isReplacement && !flags.dryRun) {
-    const visitor = { ...networkFlags(flags), wait: REPLACEMENT_MS }
-    const exitCode = await finishReplacement(visitor, io, name)
-    if (exitCode !== 0)
-      warn('not all devices have confirmed the replacement: run lyre map review later')
-  }
+  await step(setup, [admission.what], () => admit(setup, admission, settings))
 
   await step(setup, [...plan.steps, ...describe(app, settings, findings)], async () => {
     const signature =
       code && membership.devices && !flags.local
         ? await sign(setup, settings, code.facts)
         : undefined
+    await setup.beforeSwitch?.()
     await switchOver(setup, findings, settings, signature)
   })
   if (flags.dryRun) return { state: 'planned', name, group }
@@ -231,6 +230,21 @@ async function showLinks(
     else warn(`${program.name} has no link yet: see why with lyre output ${settings.name}`)
     return link || []
   })
+}
+
+/** Admits one machine at a time, because each change of the list of devices builds on the last. */
+function admit(setup: Setup, admission: Admission, settings: Settings): Promise<void> {
+  const { target, flags, io, rollout, warn } = setup
+  const admitted = Promise.resolve(rollout.admitted).then(async () => {
+    await admission.perform?.(target, settings, io.signal)
+    if (!admission.isReplacement || admission.name === undefined) return
+    const visitor = { ...networkFlags(flags), wait: REPLACEMENT_MS }
+    const exitCode = await finishReplacement(visitor, io, admission.name)
+    if (exitCode !== 0)
+      warn('not all devices have confirmed the replacement: run lyre map review later')
+  })
+  rollout.admitted = admitted.catch(() => {})
+  return admitted
 }
 
 /** Prints a step, and takes it unless this is a dry run. */

@@ -115,6 +115,7 @@ function targetOf(exchange: (line: string) => Promise<unknown>, close: Target['c
     settle: remote('settle'),
     withoutNode: remote('withoutNode'),
     check: remote('check'),
+    control: remote('control'),
     remove: remote('remove'),
     close,
   }

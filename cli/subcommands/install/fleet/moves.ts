@@ -2,6 +2,7 @@
 
 import type { Project, ProjectMachine, ProjectProgram } from '../../../../project/model.ts'
 import { UsageError } from '../../../../src/index.ts'
+import { listNames } from '../../../shared/event-formatter.ts'
 import { commandFor, removalCommand } from './comparison.ts'
 
 export interface Move {
@@ -30,6 +31,25 @@ export function findMoves(
     programs
       .filter(({ name }) => !installed.get(to)?.includes(name))
       .flatMap((program) => sourcesOf(program).map((from) => ({ program, from, to }))),
+  )
+}
+
+/** Warns if a machine that has not answered may have the old copy of a program. */
+export function unseenMoveWarnings(
+  project: Project,
+  chosen: readonly ProjectMachine[],
+  installed: ReadonlyMap<string, readonly string[]>,
+): string[] {
+  const unseen = project.machines.map(({ name }) => name).filter((name) => !installed.has(name))
+  const known = [...installed.values()].flat()
+  if (unseen.length === 0 || known.length === 0) return []
+  return chosen.flatMap(({ name: to, programs }) =>
+    programs
+      .filter(({ name }) => !known.includes(name))
+      .map(
+        ({ name }) =>
+          `${name} is new on ${to}. If it comes from ${listNames(unseen)}, its state stays there, and so does its old copy until you install that machine`,
+      ),
   )
 }
 

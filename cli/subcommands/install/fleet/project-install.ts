@@ -14,9 +14,9 @@ import { compare, remove } from '../machine-setup.ts'
 import { Passwords } from '../sudo-passwords.ts'
 import { commandFor, findMachines } from './comparison.ts'
 import { Connections } from './connections.ts'
-import { findMoves, type Move, reviewMove } from './moves.ts'
+import { findMoves, type Move, reviewMove, unseenMoveWarnings } from './moves.ts'
 import { InstallReport } from './report.ts'
-import { type Connected, type FleetRun, installAll, setupOf } from './rollout.ts'
+import { type Connected, checkAll, type FleetRun, installAll, setupOf } from './rollout.ts'
 import { chooseMachines, flagsToRepeat } from './usage.ts'
 
 /** @returns the exit code. @throws UsageError before any machine is changed. */
@@ -49,7 +49,8 @@ export async function installProject(
       if (!flags.local) hooks.print(`connecting to ${machines.map(({ ssh }) => ssh).join(', ')}`)
       const connected = await connectAll(run, machines)
       if (flags.remove) await removeAll(run, connected)
-      else if (connected.length > 0) await planAndInstall(run, connected, hooks)
+      else if (connected.length > 0 && (await checkAll(run, connected)))
+        await planAndInstall(run, connected, hooks)
     } finally {
       await connections.close()
     }
@@ -126,7 +127,7 @@ async function planMoves(
     await visit({ ...networkFlags(flags), isObserver: true }, io, async (visitor) => {
       await visitor.lyre.start({ signal: visitor.signal })
       for (const { peer, services } of await findMachines(visitor, project))
-        note(peer.name, services)
+        if (services !== undefined) note(peer.name, services)
       return 0
     })
     io.signal.throwIfAborted()
@@ -141,5 +142,6 @@ async function planMoves(
   const names = machines.map(({ name }) => name)
   const moves = findMoves(project, machines, installed)
   for (const notice of moves.map((move) => reviewMove(project, move, names))) warn(sanitize(notice))
+  for (const warning of unseenMoveWarnings(project, machines, installed)) warn(warning)
   return moves
 }

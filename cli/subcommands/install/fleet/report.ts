@@ -4,7 +4,7 @@ import type { Project, ProjectMachine } from '../../../../project/model.ts'
 import type { VisitHooks } from '../../../shared/subcommand-runner.ts'
 import { sanitize } from '../../../terminal/control-characters.ts'
 import { tableOf } from '../../../terminal/table.ts'
-import type { Result } from '../machine-setup.ts'
+import { ReinstallError, type Result } from '../machine-setup.ts'
 import { LoginError } from '../ssh.ts'
 import { commandFor } from './comparison.ts'
 
@@ -14,12 +14,13 @@ interface Outcome extends Pick<Result, 'links'> {
   readonly reason?: string
 }
 
-const UNTOUCHED: Outcome = { state: 'untouched', reason: 'an earlier machine has failed' }
+const UNTOUCHED: Outcome = { state: 'untouched', reason: 'another machine has failed' }
 
 export class InstallReport {
   readonly #hooks: VisitHooks
   readonly #machines: readonly ProjectMachine[]
   readonly #outcomes = new Map<ProjectMachine, Outcome>()
+  #hasFailedTrial = false
 
   constructor(hooks: VisitHooks, machines: readonly ProjectMachine[]) {
     this.#hooks = hooks
@@ -44,6 +45,7 @@ export class InstallReport {
 
   fail(machine: ProjectMachine, error: Error): void {
     if (this.#hooks.signal.aborted) return
+    this.#hasFailedTrial ||= error instanceof ReinstallError
     const { name, ssh: host } = machine
     const [reason = '', ...details] = error.message.split('\n').map((line) => sanitize(line))
     this.#hooks.printError(`${name}: ${reason}`, details, { host, name, details })
@@ -79,6 +81,8 @@ export class InstallReport {
 
     const command = commandFor(project, 'install', ...left, ...flags)
     warn(`not done on ${left.length} of ${machines.length} machines. To go on, run: ${command}`)
+    if (this.#hasFailedTrial && left.length > 1)
+      warn('if a machine needs the new programs of another one, install that one alone first')
     return false
   }
 }

@@ -68,6 +68,7 @@ export function flagsToRepeat(flags: InstallFlags): string[] {
     flags.remove && '--remove',
     flags.settingsOnly && '--settings-only',
     flags.withoutNode && '--without-node',
+    ...(flags.replaceSecret ?? []).flatMap((name) => ['--replace-secret', name]),
     flags.local && '--local',
     flags.dryRun && '--dry-run',
   ].filter((flag) => flag !== undefined)

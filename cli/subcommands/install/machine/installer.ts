@@ -53,7 +53,7 @@ import {
   writeGeneration,
 } from './runtime-folder.ts'
 import type { Services } from './service-monitor.ts'
-import { linkFileOf, unitsOf } from './systemd-units.ts'
+import { linkFileOf, unitOf, unitsOf } from './systemd-units.ts'
 import { removeUndoRecord } from './undo-record.ts'
 import { removeUnits, type UnitSite } from './unit-switch.ts'
 
@@ -248,6 +248,13 @@ export class Installer {
   /** Those of the units in which no node runs now. */
   async withoutNode(units: readonly string[]): Promise<string[]> {
     return units.filter((unit) => readHeartbeats(this.#machine, unit).nodes.length === 0)
+  }
+
+  /** Stops a program that moves to another machine, or starts it again. */
+  async control(verb: 'start' | 'stop', name: string): Promise<void> {
+    const programs = readSettings(this.#machine, this.#app)?.programs
+    const program = programs?.find((one) => one.name === name) ?? { name }
+    await this.#machine.run('systemctl', verb, unitOf(this.#app, program))
   }
 
   /** Removes the services and Lyre. The application, its data and the keys stay. */
