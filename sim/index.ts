@@ -95,6 +95,11 @@ export type {
   ProgramOptions,
   Programs,
 } from './scenarios/program-types.ts'
+export type {
+  ProjectOptions,
+  ProjectProgramOptions,
+  SimulatedProject,
+} from './scenarios/project/types.ts'
 export {
   type ProgramProblem,
   type Scenario,

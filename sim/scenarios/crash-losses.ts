@@ -2,6 +2,7 @@
 
 import { LOCK } from '../../src/host/disk/folder-lock.ts'
 import type { FaultRecord, HistoryObserver, PowerCutRecord } from '../world/history.ts'
+import { copyNameOf } from './copy-names.ts'
 import { OpenWork } from './pending-calls.ts'
 import type { ProgramCrash } from './plan-and-result-types.ts'
 
@@ -27,19 +28,20 @@ export class CrashLosses implements HistoryObserver {
 
   fault({ at, fault }: FaultRecord): void {
     if (fault.type !== 'crash') return
-    const name = fault.node.machine
+    const name = copyNameOf(fault.node)
     const unfinished = this.#work.get(name)?.unfinished() ?? []
     this.#work.delete(name)
     this.#add({ at, name, by: 'kill', files: [], unfinished })
   }
 
-  /** Records a power cut, and merges it with the process crash that was recorded for the same machine just before, if any. */
+  /** Records a power cut, and merges it with the crashes of the machine's processes. */
   powerCut({ at, machine: name, losses }: PowerCutRecord): void {
     // Ignore lock files: a lock ends with its process, so Lyre does not sync it.
     const files = losses.filter(({ path }) => !path.includes(`/${LOCK}`))
-    const last = this.#crashes.at(-1)
-    const hasCrashed = last?.at === at && last.name === name && last.by === 'kill'
-    const unfinished = (hasCrashed && this.#crashes.pop()?.unfinished) || []
+    const isCaused = (crash: ProgramCrash): boolean =>
+      crash.at === at && crash.by === 'kill' && `${crash.name}/`.startsWith(`${name}/`)
+    const unfinished = this.#crashes.filter(isCaused).flatMap((crash) => crash.unfinished)
+    this.#crashes = this.#crashes.filter((crash) => !isCaused(crash))
     this.#add({ at, name, by: 'power', files, unfinished })
   }
 

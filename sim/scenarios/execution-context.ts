@@ -76,6 +76,8 @@ export function outside<Result>(act: () => Result): Result {
 /** The execution context of one process. */
 export class Realm {
   readonly name: string
+  /** The name of its machine. */
+  hostname: string
   readonly clock: RealmClock
   readonly random: Random
   readonly handlers: RealmHandlers
@@ -99,6 +101,7 @@ export class Realm {
     handlers: RealmHandlers,
   ) {
     this.name = name
+    this.hostname = name
     this.clock = clock
     this.random = random
     this.lyre = lyre

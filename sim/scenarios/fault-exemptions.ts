@@ -16,12 +16,16 @@ export const SPARED_FAULTS: readonly SparedFault[] = [
   'fetch',
 ]
 
-/** Removes spared machines from each fault. @param spared maps every machine of the run to the faults that it is spared from. */
+/**
+ * Removes spared machines and copies from each fault.
+ * @param spared maps each of them to the faults that it is spared from.
+ * @param all the machines of the run.
+ */
 export function spare(
   schedule: Schedule,
   spared: ReadonlyMap<string, readonly SparedFault[]>,
+  all: readonly string[],
 ): Schedule {
-  const all = [...spared.keys()]
   return schedule.flatMap((fault): Schedule => {
     const kind = kindOf(fault)
     const words = kind.sparedBy(fault)

@@ -11,6 +11,7 @@ import type { Simulation } from '../simulation.ts'
 import type { SimulatedNodeRecord } from '../world/simulated-node.ts'
 import type { Admission } from './device-list.ts'
 import { outside, Realm, type RealmHandlers } from './execution-context.ts'
+import type { Outages } from './outages.ts'
 import type { ProgramContext, ProgramCopy } from './program-types.ts'
 import type { Servers } from './simulated-fetch.ts'
 import { describeError } from './stack-traces.ts'
@@ -20,6 +21,8 @@ import { viewOf } from './state-proxy.ts'
 export interface CopySettings {
   readonly program: string
   readonly name: string
+  /** The same as `name`, except for the programs of a project. */
+  readonly machine: string
   readonly index: number
   readonly main: (context: ProgramContext) => unknown
   readonly node: LyreOptions
@@ -32,6 +35,9 @@ export interface SharedByCopies {
   readonly simulation: Simulation
   readonly admission: Admission
   readonly handlers: RealmHandlers
+  readonly outages: Outages
+  /** Adds a warning to the result of the run, once. */
+  warn(text: string): void
   calm(): boolean
   /** Called after a program has made a blocking disk call. Fires the crash that this call has triggered, if any. */
   blocked(): void

@@ -3,6 +3,7 @@
 import { Narrator } from '../runs/event-narrator.ts'
 import type { ScheduledFault } from '../runs/faults/scheduled-fault.ts'
 import type { Simulation } from '../simulation.ts'
+import { copyNameOf } from './copy-names.ts'
 import { outside } from './execution-context.ts'
 import { Recorder } from './history-as-text.ts'
 import type { ScenarioFailure, ScenarioWatch } from './plan-and-result-types.ts'
@@ -24,7 +25,7 @@ export class Reporter {
     if (watch.moment === undefined) return
     this.#narrator = new Narrator(
       (moment) => outside(() => this.#watch.moment?.(moment)),
-      ({ machine }) => machine,
+      copyNameOf,
     )
     simulation.observe(this.#narrator)
   }

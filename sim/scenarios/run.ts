@@ -16,6 +16,7 @@ import { MachineClock } from '../world/machine-settings-and-clock.ts'
 import { Random } from '../world/random.ts'
 import type { Broken } from './checks.ts'
 import { CrashLosses } from './crash-losses.ts'
+import type { AnyCopy } from './create-copy.ts'
 import { Admission } from './device-list.ts'
 import {
   addDiskTriggeredCrashes,
@@ -24,6 +25,8 @@ import {
 } from './disk-triggered-crashes.ts'
 import { outside, Realm, type RealmClock, type RealmHandlers } from './execution-context.ts'
 import { spare } from './fault-exemptions.ts'
+import { Machines } from './machines.ts'
+import { Outages } from './outages.ts'
 import type {
   CapacityTrial,
   ScenarioFailure,
@@ -32,10 +35,11 @@ import type {
   ScenarioVerdict,
   ScenarioWatch,
 } from './plan-and-result-types.ts'
+import type { SharedByCopies } from './program-instance.ts'
 import { describeRealIo, watchRealIo } from './real-io-detector.ts'
 import { Reporter } from './reporter.ts'
 import type { Scenario, ScenarioOptions } from './scenario.ts'
-import { type AnyCopy, ScenarioDefinition } from './scenario-definition.ts'
+import { ScenarioDefinition } from './scenario-definition.ts'
 import { Internet } from './simulated-fetch.ts'
 import { describeError, userSite, userStack } from './stack-traces.ts'
 import { planTime, readTime, spareMoment } from './time/start.ts'
@@ -106,18 +110,17 @@ export function planScenario(
     if (plan.wifi === undefined) throw new UsageError('--capacity needs a WiFi: add --wifi n')
     return { ...plan, calmMs: 0, capacity }
   }
-  const copies = outside(() => new ScenarioRun(scenario, plan, {}).copies)
+  const { machines } = outside(() => new ScenarioRun(scenario, plan, {}))
   const random = new Random(seed).fork('plan')
-  const machines = copies.map(({ name }) => name)
   const timed = drawSchedule(readFaults(faults, random.fork('faults')), {
-    machines,
+    machines: machines.names,
     random: random.fork('schedule'),
     ms: stormMs,
   })
-  const drawn = addDiskTriggeredCrashes(timed, machines, random.fork('ambushes'))
+  const drawn = addDiskTriggeredCrashes(timed, machines.names, random.fork('ambushes'))
   const schedule = spareMoment(drawn, scenario.options.time, seed, stormMs)
-  const spared = new Map(copies.map(({ name, settings }) => [name, settings.spared]))
-  return { ...plan, schedule: spare(schedule, spared) }
+  const aimed = machines.aim(schedule, random.fork('processes'))
+  return { ...plan, schedule: spare(aimed, machines.spared, machines.names) }
 }
 
 interface RunOptions {
@@ -142,13 +145,14 @@ export function runScenario(
 
 /** A run in progress. */
 class ScenarioRun {
+  readonly machines: Machines
   readonly #plan: ScenarioPlan
   readonly #simulation: Simulation
   readonly #reporter: Reporter
   /** The realm of the scenario's own function and of its checks. */
   readonly #realm: Realm
   readonly #internet: Internet
-  readonly #admission: Admission
+  readonly #shared: SharedByCopies
   readonly #definition: ScenarioDefinition
   #calmAt: number
   #crashTriggers: CrashTriggers | undefined
@@ -193,13 +197,11 @@ class ScenarioRun {
     const isUndisturbed = () => this.#played.length === 0 || calm()
     const blocked = () => outside(() => this.#crashTriggers?.fireNow())
     const admission = new Admission(simulation)
-    this.#admission = admission
-    this.#definition = new ScenarioDefinition(
-      scenario,
-      { simulation, admission, handlers, calm, isUndisturbed, blocked },
-      this.#realm,
-      plan.capacity,
-    )
+    const outages = new Outages()
+    const warn = (text: string): void => void this.#warnings.set(text, text)
+    this.#shared = { simulation, admission, handlers, outages, warn, calm, isUndisturbed, blocked }
+    this.#definition = new ScenarioDefinition(scenario, this.#shared, this.#realm, plan.capacity)
+    this.machines = new Machines(this.copies)
     this.#startsAt = drawStarts(
       plan.capacity ? this.#definition.copies.size : 0,
       random.fork('starts'),
@@ -216,10 +218,10 @@ class ScenarioRun {
     const { schedule, calmMs } = this.#plan
     const unwatch = watchRealIo()
     try {
-      checkSchedule(schedule, [...this.#definition.copies.keys()])
+      checkSchedule(schedule, this.machines.targets)
       await this.#definition.load()
-      if (this.#admission.isWanted)
-        await this.#admission.install([...this.#definition.copies.keys()])
+      const { admission } = this.#shared
+      if (admission.isWanted) await admission.install(this.machines.names)
       if (this.#plan.capacity !== undefined) await this.#playTrial()
       else for (const copy of this.copies) copy.start()
       await turn()
@@ -434,12 +436,8 @@ class ScenarioRun {
   }
 
   #faultTarget(): FaultTarget {
-    const simulation = this.#simulation
-    const { copies } = this.#definition
     return {
-      simulation,
-      nodeOf: (machine) => copies.get(machine)?.lyre,
-      crash: (machine, by, kept) => (copies.get(machine) as AnyCopy).crash(by, kept),
+      ...this.machines.faultTarget(this.#shared),
       disturbRequests: (fault) => this.#internet.disturb(fault),
     }
   }

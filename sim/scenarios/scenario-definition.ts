@@ -3,25 +3,22 @@
 import { checkInteger } from '../../src/base/argument-checks.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
-import type { SparedFault } from '../runs/faults/scheduled-fault.ts'
 import { type Broken, Checks } from './checks.ts'
+import { type AnyCopy, type CopyRequest, createCopy } from './create-copy.ts'
 import type { Realm } from './execution-context.ts'
-import { SPARED_FAULTS } from './fault-exemptions.ts'
-import { checkRestartOn, FILE_OPTIONS, fileOf, replacedOf } from './files/options.ts'
+import { FILE_OPTIONS, fileOf } from './files/options.ts'
 import { FileCopy } from './files/program-file-instance.ts'
 import type { ProgramFileOptions } from './files/types.ts'
 import type { CapacityTrial } from './plan-and-result-types.ts'
-import { Copy, type CopySettings, type SharedByCopies } from './program-instance.ts'
+import type { CopySettings, SharedByCopies } from './program-instance.ts'
 import type { ProgramOptions, Programs } from './program-types.ts'
+import { addProject } from './project/add-project.ts'
+import type { ProjectOptions, SimulatedProject } from './project/types.ts'
 import type { ProgramProblem, Scenario, ScenarioTools } from './scenario.ts'
-import { serversOf } from './simulated-fetch.ts'
 import { describeError, userSite } from './stack-traces.ts'
 
 /** The most copies of one program. */
 export const COUNT_MAX = 1_000
-
-/** One instance of a program, whether the program is a function or a file. */
-export type AnyCopy = Copy | FileCopy
 
 /** The programs and checks of one run. */
 export class ScenarioDefinition {
@@ -142,6 +139,7 @@ export class ScenarioDefinition {
       })
     return {
       program: early('program', this.#add.bind(this)) as ScenarioTools['program'],
+      project: early('project', this.#addProject.bind(this)),
       allow: early('allow', admission.change.bind(admission, 'allow')),
       disallow: early('disallow', admission.change.bind(admission, 'disallow')),
       always: check('always'),
@@ -171,33 +169,44 @@ export class ScenarioDefinition {
       fetch: true,
       ...(file !== undefined && FILE_OPTIONS),
     })
-    const replaced = replacedOf(options)
-    checkRestartOn(options)
-    const servers = serversOf(options)
-    const spared = [...sparedOf(options), ...(servers === undefined ? (['fetch'] as const) : [])]
-    const copies = namesOf(program, program === this.#trial?.program ? this.#trial : options).map(
-      (name, index) => {
-        const isTaken = (other: AnyCopy) =>
-          other.name === name || other.settings.program === program
-        if (index === 0 ? [...this.copies.values()].some(isTaken) : this.copies.has(name)) {
-          const taken = this.copies.has(name) ? name : program
-          throw new UsageError(`two programs have the name ${taken}: give each its own`)
-        }
-        const { node: given = {} } = file !== undefined && options.node === false ? {} : options
-        const node = typeof given === 'function' ? given({ name, index }) : given
-        if (typeof node !== 'object' || node === null) {
-          throw new UsageError(`node has to be the options of createLyre(), not ${String(node)}`)
-        }
-        this.#shared.admission.addCopy(name, node, options)
-        const settings = { program, name, index, node, spared, servers }
-        const copy =
-          file === undefined
-            ? new Copy({ ...settings, main: main as CopySettings['main'] }, this.#shared)
-            : new FileCopy({ ...settings, file, replaced, options }, this.#shared)
-        this.copies.set(name, copy)
-        return copy
-      },
-    )
+    const names = namesOf(program, program === this.#trial?.program ? this.#trial : options)
+    const code = file ?? (main as CopySettings['main'])
+    for (const [index, name] of names.entries()) {
+      this.#addCopy({ program, name, machine: name, index, main: code, options })
+    }
+    return this.#handleOf(program)
+  }
+
+  #addProject(options?: ProjectOptions): SimulatedProject {
+    const addCopy = (request: CopyRequest): FileCopy => {
+      if (request.program !== this.#trial?.program) return this.#addCopy(request) as FileCopy
+      throw new UsageError(
+        `the project file fixes the machines of ${request.program}: for --capacity, add a program with program()`,
+      )
+    }
+    const handleOf = this.#handleOf.bind(this)
+    return addProject({ tools: this.#tools(), addCopy, handleOf, warn: this.#shared.warn }, options)
+  }
+
+  #addCopy(request: CopyRequest): AnyCopy {
+    const { program, name, machine, index } = request
+    for (const { settings: other } of this.copies.values()) {
+      if (other.name === name || (index === 0 && other.program === program)) {
+        const taken = this.copies.has(name) ? name : program
+        throw new UsageError(`two programs have the name ${taken}: give each its own`)
+      }
+      if (other.machine === name || other.name === machine) {
+        throw new UsageError(`the project has a machine ${machine}: give program() another name`)
+      }
+    }
+
+    const copy = createCopy(request, this.#shared)
+    this.copies.set(name, copy)
+    return copy
+  }
+
+  #handleOf(program: string): Programs<unknown> {
+    const copies = [...this.copies.values()].filter(({ settings }) => settings.program === program)
     const watched = this.#watched
     return {
       copies,
@@ -213,12 +222,4 @@ function namesOf(program: string, { count }: ProgramFileOptions): string[] {
   if (count === undefined) return [program]
   checkInteger('count', count, { min: 1, max: COUNT_MAX })
   return Array.from({ length: count }, (_, index) => `${program}-${index + 1}`)
-}
-
-function sparedOf({ spare = false }: ProgramFileOptions): readonly SparedFault[] {
-  if (typeof spare === 'boolean') return spare ? SPARED_FAULTS : []
-  if (Array.isArray(spare) && spare.every((word) => SPARED_FAULTS.includes(word))) return spare
-  throw new UsageError(
-    `spare has to be true or a list of ${SPARED_FAULTS.join(', ')}, not ${JSON.stringify(spare)}`,
-  )
 }

@@ -9,6 +9,7 @@ import type { CheckedFaults } from '../runs/faults/fault-names.ts'
 import type { RunWifi } from '../runs/wifi.ts'
 import type { ProgramFileOptions, ProgramFiles } from './files/types.ts'
 import type { ProgramContext, ProgramOptions, Programs } from './program-types.ts'
+import type { ProjectOptions, SimulatedProject } from './project/types.ts'
 import type { ScenarioTime } from './time/start.ts'
 
 /** The faults of a scenario, and how long it runs. Flags of `lyre sim` and options of check() replace these. */
@@ -57,6 +58,11 @@ export interface ScenarioTools {
     file: string | { readonly href: string },
     options?: ProgramFileOptions,
   ): ProgramFiles<Exports>
+  /**
+   * Adds the machines of lyre.jsonc with their programs, mocks and rights, except commands of Lyre.
+   * The run fails if one of these programs crashes, lacks a right, or has not recovered at the end.
+   */
+  project(options?: ProjectOptions): SimulatedProject
   /** Gives a role of devices a right, as `lyre allow` does. @param pattern names, in which `*` stands for any text. `join` needs none. */
   allow(role: string, right: Right, pattern?: string): void
   /** Removes a rule, such as `set *` of the role `everyone`. */

@@ -300,7 +300,7 @@ function replaceThreadWork(): void {
 /** Virtualizes `process`, so that what a program does to it does not affect the real process. */
 function replaceProcess(): void {
   replaceValue(process, 'pid', ({ pid }) => pid)
-  replace(os, 'hostname', ({ name }) => name)
+  replace(os, 'hostname', ({ hostname }) => hostname)
   for (const [owner, key] of [
     [process, 'nextTick'],
     [globalThis, 'queueMicrotask'],

@@ -16,6 +16,8 @@ interface ScenarioRepro extends ScenarioPlan {
   readonly version: string
   /** The path from the folder of the file to the scenario. */
   readonly scenario: string
+  /** The path to the project file, if one was chosen. Without a scenario, both are the same. */
+  readonly project?: string
   /** The name of the check that failed. */
   readonly check: string
   /** The digest of the run. */
@@ -26,6 +28,8 @@ interface ScenarioRepro extends ScenarioPlan {
 export interface SavedRun {
   /** The path of the scenario on this machine. */
   readonly scenario: string
+  /** The path of the chosen project file on this machine. */
+  readonly project?: string
   readonly plan: ScenarioPlan
   /** How the run ended when it was saved. */
   readonly recorded: Pick<ScenarioRepro, 'check' | 'digest' | 'version'>
@@ -65,12 +69,20 @@ export function writeRepro(base: string, repro: object): string {
 }
 
 /** Saves a failed run of a scenario in a folder. @returns the path of the file. */
-export function saveRun(folder: string, scenario: string, verdict: ScenarioVerdict): string {
+export function saveRun(
+  folder: string,
+  scenario: string,
+  verdict: ScenarioVerdict,
+  project?: string,
+): string {
+  const pathTo = (file: string): string =>
+    relative(realpathSync(folder), realpathSync(file)).replaceAll(sep, '/')
   const { plan, digest, failure } = verdict
   const repro: ScenarioRepro = {
     lyre: 'repro',
     version: manifest.version,
-    scenario: relative(realpathSync(folder), realpathSync(scenario)).replaceAll(sep, '/'),
+    scenario: pathTo(scenario),
+    ...(project !== undefined && { project: pathTo(project) }),
     check: failure?.check ?? '',
     digest,
     ...plan,
@@ -81,6 +93,7 @@ export function saveRun(folder: string, scenario: string, verdict: ScenarioVerdi
 /**
  * Checks the JSON of a scenario's repro file.
  * @param given the scenario, if the user has named it.
+ * @param givenProject the project file, if the user has named it.
  * @returns undefined if the file is not of a scenario.
  * @throws UsageError if a field is wrong, or the scenario is not there.
  */
@@ -88,14 +101,18 @@ export function readRun(
   file: string,
   json: unknown,
   given: string | undefined,
+  givenProject?: string,
 ): SavedRun | undefined {
   const fields = Object(json)
   if (!('scenario' in fields || 'check' in fields)) return undefined
   const repro = readingRepro(file, () => checkRepro(fields))
   const wifi = readingRepro(file, () => planWifi(repro.wifi))
   const { scenario, check, digest, version, seed, stormMs, calmMs, schedule, time } = repro
+  const project = givenProject ?? (repro.project && findSaved(file, 'project', repro.project))
+  const alone = scenario === repro.project ? project : undefined
   return {
-    scenario: given ?? findScenario(file, scenario),
+    scenario: given ?? alone ?? findSaved(file, 'scenario', scenario),
+    ...(project !== undefined && { project }),
     plan: {
       seed,
       stormMs,
@@ -123,6 +140,9 @@ function checkRepro(repro: ScenarioRepro): ScenarioRepro {
     if (typeof repro[key] !== 'string') throw new UsageError(`${key} has to be a string`)
   }
   if (repro.scenario === '') throw new UsageError('scenario has to be a path')
+  if (repro.project !== undefined && (typeof repro.project !== 'string' || repro.project === '')) {
+    throw new UsageError('project has to be a path')
+  }
   for (const key of ['seed', 'stormMs', 'calmMs'] as const) {
     if (Number.isSafeInteger(repro[key]) && repro[key] >= 0) continue
     throw new UsageError(`${key} has to be an integer from 0, not ${JSON.stringify(repro[key])}`)
@@ -132,13 +152,13 @@ function checkRepro(repro: ScenarioRepro): ScenarioRepro {
   return repro
 }
 
-/** Finds the scenario relative to the repro file, or else in the working folder, because a repro file from CI has been moved. */
-function findScenario(file: string, scenario: string): string {
+/** Also looks in the working folder, because a repro file from CI has been moved. */
+function findSaved(file: string, kind: 'scenario' | 'project', path: string): string {
   const places = [
-    resolve(realpathSync(dirname(file)), scenario),
-    resolve(scenario.replace(/^(\.\.\/)+/, '')),
+    resolve(realpathSync(dirname(file)), path),
+    resolve(path.replace(/^(\.\.\/)+/, '')),
   ]
   const found = places.find((place) => existsSync(place))
   if (found !== undefined) return relative('.', found)
-  throw new UsageError(`the scenario ${scenario} of ${file} is not here; name it with --scenario`)
+  throw new UsageError(`the ${kind} ${path} of ${file} is not here; name it with --${kind}`)
 }

@@ -11,6 +11,8 @@ import { wifiLine } from './wifi-flag.ts'
 export interface ReportOptions {
   /** The path of the scenario. */
   readonly scenario: string
+  /** The path of the chosen project file. */
+  readonly project?: string | undefined
   /** The folder for repro files. Without it, none is written. */
   readonly folder: string | undefined
   /** The arguments of `lyre sim` that play a seed again. */
@@ -39,7 +41,7 @@ export class ScenarioReport {
 
   /** @returns undefined if there is nothing to report of this seed. */
   add(seed: number, outcome: Outcome<ScenarioVerdict>): SeedStory | undefined {
-    const { scenario, folder, argumentsOf } = this.#options
+    const { scenario, project, folder, argumentsOf } = this.#options
     const again = argumentsOf(seed)
     if (outcome.type === 'interrupted') return undefined
     if (outcome.type === 'died') {
@@ -52,7 +54,7 @@ export class ScenarioReport {
     if (endingOf(outcome) !== 'failed') return this.#story(lines, [...again, '--twice'])
     if (folder === undefined) return this.#story(lines, again)
     try {
-      const repro = saveRun(folder, scenario, outcome.shrunk?.verdict ?? outcome.verdict)
+      const repro = saveRun(folder, scenario, outcome.shrunk?.verdict ?? outcome.verdict, project)
       return { ...this.#story(lines, ['replay', repro]), repro }
     } catch (error) {
       const problem = `the repro file cannot be written: ${(error as Error).message}`
@@ -81,9 +83,12 @@ export function commandLine(command: string, words: readonly (string | number)[]
 export function seedArguments(
   scenario: string,
   { seed, faults, stormMs, calmMs, wifi, strict }: ScenarioSettings & { readonly seed: number },
+  project?: string,
 ): (string | number)[] {
   return [
-    ...[scenario, '--seed', seed],
+    ...(scenario === project ? [] : [scenario]),
+    ...(project === undefined ? [] : ['--project', project]),
+    ...['--seed', seed],
     ...(faults === undefined ? [] : ['--faults', faults]),
     ...(stormMs === undefined ? [] : ['--minutes', stormMs / 60_000]),
     ...(calmMs === undefined ? [] : ['--calm', `${calmMs}ms`]),

@@ -6,6 +6,7 @@ import type { Schedule } from '../runs/faults/scheduled-fault.ts'
 import { type Failure, shrink } from '../runs/schedule-shrinker.ts'
 import { firstDifference } from '../scenarios/history-as-text.ts'
 import type { ScenarioRecord, ScenarioVerdict } from '../scenarios/plan-and-result-types.ts'
+import { BuildNeeded } from '../scenarios/project/lookup.ts'
 import { isAboutRealIo } from '../scenarios/real-io-detector.ts'
 import {
   type Difference,
@@ -184,7 +185,15 @@ export class Lane {
 
   async #play(job: Job, listener: Audience): Promise<AnyVerdict> {
     if (this.#thread?.isEnded !== false) this.#thread = await this.#pool.open()
-    return await this.#playIn(this.#thread, job, listener)
+    try {
+      return await this.#playIn(this.#thread, job, listener)
+    } catch (error) {
+      if (!(error instanceof BuildNeeded)) throw error
+      // The scenario may have imported files of the last build, so it needs a new thread.
+      await this.#thread.end()
+      await this.#pool.build(error.file)
+      return await this.#play(job, listener)
+    }
   }
 
   async #playFresh({ plan }: Pick<AnyVerdict, 'plan'>, listener: Audience = {}) {

@@ -7,6 +7,7 @@ import type {
   ScenarioPlan,
   ScenarioVerdict,
 } from '../scenarios/plan-and-result-types.ts'
+import type { ProjectLookup } from '../scenarios/project/lookup.ts'
 import type { Compiler } from './scenario-loader.ts'
 
 export type { ScenarioVerdict }
@@ -23,7 +24,7 @@ export const SHARED = {
 } as const
 
 /** The `workerData` of a thread. */
-export interface Setup {
+export interface Setup extends ProjectLookup {
   readonly lyre: 'sim'
   readonly shared: Int32Array
   /** The absolute path of the scenario. Without it, the thread plays Lyre's own workloads. */
@@ -73,6 +74,8 @@ export type ThreadMessage =
   | { readonly type: 'loaded' }
   /** The scenario is wrong. */
   | { readonly type: 'refused'; readonly reason: string; readonly mayCompile?: boolean }
+  /** The scenario uses a project file that is not in `built`. */
+  | { readonly type: 'unbuilt'; readonly file: string }
   | { readonly type: 'exiting'; readonly stack: string }
   | { readonly type: 'progress'; readonly progress: AnyProgress }
   | { readonly type: 'lines'; readonly stream: Stream; readonly text: string }

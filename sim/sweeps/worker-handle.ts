@@ -3,6 +3,7 @@
 import { Worker } from 'node:worker_threads'
 import { isOptionWarning } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
+import { BuildNeeded } from '../scenarios/project/lookup.ts'
 import { messageWithPlace, placeIn } from './stack-locations.ts'
 import {
   type AnyProgress,
@@ -25,7 +26,7 @@ export interface Audience {
 }
 
 /** How to start a thread. */
-export interface ThreadOptions extends Pick<Setup, 'scenario' | 'compiler'> {
+export interface ThreadOptions extends Pick<Setup, 'scenario' | 'compiler' | 'project' | 'built'> {
   /** The file that calls playTasks(). */
   readonly entry: string
   readonly heapMib: number
@@ -79,12 +80,19 @@ export class RunThread {
   #ended: Error | undefined
 
   constructor(options: ThreadOptions) {
-    const { entry, scenario, compiler, heapMib } = options
+    const { entry, scenario, compiler, project, built, heapMib } = options
     this.#options = options
     // Mute a scenario's thread. What the file prints on import would appear once per thread, and between lines of JSON output.
     const isMuted = scenario !== undefined
     this.#worker = new Worker(entry, {
-      workerData: { lyre: 'sim', shared: this.#shared, scenario, compiler } satisfies Setup,
+      workerData: {
+        lyre: 'sim',
+        shared: this.#shared,
+        scenario,
+        compiler,
+        project,
+        built,
+      } satisfies Setup,
       resourceLimits: { maxOldGenerationSizeMb: heapMib, maxYoungGenerationSizeMb: YOUNG_MIB },
       stdout: isMuted,
       stderr: isMuted,
@@ -109,7 +117,7 @@ export class RunThread {
     return this.#ended !== undefined
   }
 
-  /** Plays one run. @throws ScenarioRefused, ThreadEnded */
+  /** Plays one run. @throws BuildNeeded, ScenarioRefused, ThreadEnded */
   async play(job: Job, untilMs: number, listener: Audience): Promise<AnyVerdict> {
     if (this.#ended !== undefined) throw this.#ended
     this.#listener = listener
@@ -164,6 +172,7 @@ export class RunThread {
     else if (message.type === 'verdict') this.#finish()?.resolve(message.verdict)
     else if (message.type === 'progress') this.#listener.progress?.(message.progress)
     else if (message.type === 'lines') void this.#write(message.stream, message.text)
+    else if (message.type === 'unbuilt') this.#finish()?.reject(new BuildNeeded(message.file))
     else if (message.type === 'exiting')
       void this.end(`it calls process.exit()${placeIn(message.stack)}`)
     else if (message.type === 'refused') {

@@ -5,6 +5,7 @@ import { availableParallelism, totalmem } from 'node:os'
 import { dirname, join } from 'node:path'
 import { getHeapStatistics } from 'node:v8'
 import { UsageError } from '../../src/errors.ts'
+import { projectFileNear } from '../scenarios/project/lookup.ts'
 import { type Compiler, compilersFor, resolveFrom } from './scenario-loader.ts'
 import { WATCH_GAP_MS } from './watchdog.ts'
 import { RunThread, ScenarioRefused, ThreadEnded } from './worker-handle.ts'
@@ -15,6 +16,10 @@ export interface PoolOptions {
   readonly entry: string | undefined
   /** The path of the scenario, as the user gave it. Without it, the threads play Lyre's own workloads. */
   readonly scenario?: string | undefined
+  /** The project file that the user has chosen. If it is also `scenario`, it runs without one. */
+  readonly project?: string | undefined
+  /** Builds the project of a project file. Without it, the threads use the files as they are. */
+  readonly build?: ((file: string) => Promise<void>) | undefined
   /** How many runs are played at the same time. */
   readonly count: number
   /** The processor time that one callback of a scenario may take. */
@@ -41,6 +46,9 @@ export class WorkerPool {
   /** Limit on the process's resident size. It catches leaked buffers, which do not count towards the heap limit. */
   readonly #rssBytesMax: number
   readonly #threads = new Set<RunThread>()
+  /** The builds that have begun, by their project files. */
+  readonly #builds = new Map<string, Promise<void>>()
+  readonly #built: string[] = []
   readonly #timer: NodeJS.Timeout
   /** The compilers still to try. One that cannot load the scenario is dropped from the front. */
   #compilers: readonly (Compiler | undefined)[]
@@ -82,9 +90,13 @@ export class WorkerPool {
   async open(): Promise<RunThread> {
     if (this.#isEnded) throw new ThreadEnded('it was interrupted')
     const compilers = this.#compilers
+    const project = this.#options.project && realpathSync(this.#options.project)
+    const built = this.#options.build && [...this.#built]
     const thread = new RunThread({
       entry: this.#entry,
       scenario: this.#scenario,
+      project,
+      built,
       compiler: compilers[0],
       heapMib: this.#heapMib,
       hangMs: this.#options.hangMs,
@@ -96,12 +108,36 @@ export class WorkerPool {
     } catch (error) {
       await thread.end()
       if (this.#isEnded || this.#scenario === undefined) throw error
-      if (error instanceof ScenarioRefused && error.mayCompile && compilers.length > 1) {
+      const isUnloadable = error instanceof ScenarioRefused && error.mayCompile
+      if (isUnloadable && compilers.length > 1) {
         if (this.#compilers === compilers) this.#compilers = compilers.slice(1)
         return await this.open()
       }
+
+      // In a fresh clone, the scenario may import a file that only the build writes.
+      const near = isUnloadable ? (project ?? projectFileNear(this.#scenario)) : undefined
+      if (near !== undefined && built?.includes(near) === false) {
+        await this.build(near)
+        return await this.open()
+      }
+
       const when = error instanceof ThreadEnded ? 'while it is imported, ' : ''
       throw new UsageError(`${this.scenario}: ${when}${(error as Error).message}`)
+    }
+  }
+
+  /** Builds a project once, however many threads ask for it. */
+  async build(file: string): Promise<void> {
+    const run = async (): Promise<void> => {
+      await this.#options.build?.(file)
+      this.#built.push(file)
+    }
+    if (!this.#builds.has(file)) this.#builds.set(file, run())
+
+    try {
+      await this.#builds.get(file)
+    } catch (error) {
+      throw this.#isEnded ? new ThreadEnded('it was interrupted') : error
     }
   }
 

@@ -6,6 +6,7 @@ import type { Moment } from '../../src/node/status/simulation-timeline.ts'
 import type { WireEvent } from '../../src/node/status/wire-reporter.ts'
 import { type Plan, run } from '../runs/run.ts'
 import type { ScenarioPlan } from '../scenarios/plan-and-result-types.ts'
+import { BuildNeeded, setProjectLookup } from '../scenarios/project/lookup.ts'
 import { planScenario, runScenario } from '../scenarios/run.ts'
 import { isScenario, type Scenario } from '../scenarios/scenario.ts'
 import { installVirtualGlobals } from '../scenarios/virtual-globals.ts'
@@ -26,6 +27,9 @@ const PROGRESS_GAP_MS = 100
 /** The size of a batch of lines in characters, and how many unwritten batches block the thread (backpressure). */
 const LINES_LENGTH = 100_000
 const LINES_WAITING_MAX = 4
+
+/** Takes the place of a scenario if the user has given only a project file. */
+const PROJECT_ALONE: Scenario = { define: ({ project }) => project(), options: { time: 'random' } }
 
 const port = parentPort as MessagePort
 const setup = workerData as Setup
@@ -51,7 +55,9 @@ export async function playTasks(formatWire?: (event: WireEvent) => string): Prom
     } catch (error) {
       output.flush()
       if (scenario === undefined || (error as Error)?.name !== 'UsageError') throw error
-      send({ type: 'refused', reason: (error as Error).message })
+      const { cause, message } = error as Error
+      if (cause instanceof BuildNeeded) send({ type: 'unbuilt', file: cause.file })
+      else send({ type: 'refused', reason: message })
     }
   })
   send({ type: 'loaded' })
@@ -66,6 +72,8 @@ async function load(file: string): Promise<Scenario | null> {
     return exit(code)
   }
   installVirtualGlobals()
+  setProjectLookup(setup)
+  if (file === setup.project) return PROJECT_ALONE
   try {
     const exported = await importDefault(file, setup.compiler)
     if (isScenario(exported)) return exported

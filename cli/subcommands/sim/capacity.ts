@@ -17,6 +17,7 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { Output } from '../../terminal/output.ts'
 import { SimProgress } from './progress.ts'
+import { buildForSimulation, chosenProject } from './project.ts'
 import { describeAirtime, instant, percent } from './result-format.ts'
 import { exitCodeOf } from './runner.ts'
 import { firstFlag, type SimSettings, scenarioSettingsOf } from './settings.ts'
@@ -76,6 +77,8 @@ export class CapacityRunner {
     const pool = new WorkerPool({
       entry,
       scenario: this.#scenario,
+      project: chosenProject(this.#settings, this.#io, true),
+      build: (file) => buildForSimulation(file, this.#io),
       count: 1,
       hangMs: this.#settings.hang,
       signal: AbortSignal.any([signal, this.#unread.signal]),

@@ -24,6 +24,7 @@ import { isColoured } from '../../terminal/terminal.ts'
 import { Archive, hasLogs, ROTATION } from '../log/archive.ts'
 import { CONTENT_BYTES, captureHead } from '../trace/capture.ts'
 import { SimProgress } from './progress.ts'
+import { buildForSimulation } from './project.ts'
 import { instant, speedOf } from './result-format.ts'
 import type { SimSettings } from './settings.ts'
 import { barOf, describeTotals, totalsJson } from './summary.ts'
@@ -59,7 +60,7 @@ export class SimRunner {
   readonly #json: boolean
   readonly #output: Output
   readonly #errors: Writable
-  readonly #file: string
+  readonly #io: ProcessIo
   readonly #trace: Output | undefined
   readonly #capture: Output | undefined
   readonly #archive: Archive | undefined
@@ -72,14 +73,11 @@ export class SimRunner {
   readonly #beganAt = performance.now()
   #page: RunServer | undefined
 
-  constructor(
-    subject: Subject,
-    settings: SimSettings,
-    { output, errors, signal, file }: ProcessIo,
-  ) {
+  constructor(subject: Subject, settings: SimSettings, io: ProcessIo) {
+    const { output, errors, signal } = io
     if (settings.listen && !settings.web) throw new UsageError('--listen needs --web')
     this.#subject = subject
-    this.#file = file
+    this.#io = io
     const { trace, traceZre, log, junit, json = false } = settings
     this.#settings = settings
     this.#json = json
@@ -171,13 +169,15 @@ export class SimRunner {
     totals: Totals,
     work: (pool: WorkerPool) => Promise<Result>,
   ): Promise<Result> {
-    const { scenario } = this.#subject
+    const { scenario, project } = this.#subject
     const { signal } = this.#leaving
     let pool: WorkerPool | undefined
     try {
       pool = new WorkerPool({
-        entry: this.#file,
+        entry: this.#io.file,
         scenario,
+        project,
+        build: (file) => buildForSimulation(file, this.#io),
         count,
         hangMs: this.#settings.hang,
         signal,

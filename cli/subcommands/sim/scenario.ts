@@ -18,12 +18,18 @@ import { NO_PROOF, type SeedReport, type Subject } from './test-subject.ts'
 
 /** Where the runs of a scenario come from: seeds and flags, or a repro file. */
 export type ScenarioSource =
-  | { readonly scenario: string; readonly settings: ScenarioSettings; readonly folder: string }
+  | {
+      readonly scenario: string
+      readonly project: string | undefined
+      readonly settings: ScenarioSettings
+      readonly folder: string
+    }
   | (SavedRun & { readonly replay: readonly string[] })
 
 /** Tests a user's scenario, with one seed or many. */
 export class ScenarioSubject implements Subject {
   readonly scenario: string
+  readonly project: string | undefined
   readonly isReplay: boolean
   readonly title: string
   readonly json: JsonLine
@@ -31,7 +37,8 @@ export class ScenarioSubject implements Subject {
   readonly #report: ScenarioReport
 
   constructor(source: ScenarioSource) {
-    const { scenario } = source
+    const { scenario, project } = source
+    this.project = project
     this.scenario = scenario
     this.isReplay = 'plan' in source
     this.title = scenario
@@ -39,10 +46,13 @@ export class ScenarioSubject implements Subject {
     this.#source = source
     this.#report = new ScenarioReport({
       scenario,
+      project,
       folder: 'plan' in source ? undefined : source.folder,
       command: ownCommand(),
       argumentsOf: (seed) =>
-        'plan' in source ? source.replay : seedArguments(scenario, { ...source.settings, seed }),
+        'plan' in source
+          ? source.replay
+          : seedArguments(scenario, { ...source.settings, seed }, project),
     })
   }
 

@@ -28,10 +28,11 @@ import {
   withJson,
 } from '../../shared/flags.ts'
 import type { HttpAddress } from '../../shared/metrics-server.ts'
+import type { ProjectSettings } from '../../shared/project.ts'
 import { decodeText } from '../../terminal/text-decoding.ts'
 
 /** The flags of `lyre sim` and of `lyre sim replay`. */
-export interface SimSettings {
+export interface SimSettings extends ProjectSettings {
   readonly nodes?: number
   readonly seed?: number
   readonly seeds?: Seeds

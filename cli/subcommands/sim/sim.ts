@@ -6,8 +6,10 @@ import { UsageError } from '../../../sim/index.ts'
 import { createReproFolder, readRun } from '../../../sim/sweeps/repro-file.ts'
 import { SCENARIO_SEEDS } from '../../../sim/sweeps/totals.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
+import { withProject } from '../../shared/project.ts'
 import { ARGUMENTS, type Subcommand, withChoice } from '../../shared/subcommand.ts'
 import { CapacityRunner } from './capacity.ts'
+import { chosenProject } from './project.ts'
 import { SimRunner } from './runner.ts'
 import { ScenarioSubject } from './scenario.ts'
 import {
@@ -32,19 +34,23 @@ export function declare(subcommand: Subcommand): void {
   withChoice(subcommand, ['seeds'], SINGLE_RUN_FLAGS)
   withChoice(subcommand, [ARGUMENTS], WORKLOAD_FLAGS)
   withWatch(withPlan(subcommand))
-    .argument('[file]', 'a scenario of your program; without it, Lyre tests itself')
+    .argument('[file]', 'a scenario of your program')
     .usage('[options] [file] | replay [options] <file>')
     .addHelpText(
       'after',
       `
+Without a scenario, it builds the project of lyre.jsonc and runs its machines.
+That fails if a program crashes, lacks a right, or does not recover. Outside of
+a project, or with --workload or --nodes, Lyre tests itself.
+
 ${SIM_HELP}
 
 Examples:
+  lyre sim
   lyre sim shop.mjs
   lyre sim shop.mjs --seeds 1..500 --budget 5m --junit report.xml
   lyre sim shop.mjs --wifi n --capacity till
   lyre sim replay repro-3.json --web
-  lyre sim
   lyre sim --web
   lyre sim --nodes 100 --seed 42 --hours 24 --faults "loss=0.1,pause,crash"
   lyre sim --seeds 1..500 --jobs 2 --budget 8m --json
@@ -59,7 +65,7 @@ Exit codes: 0: no fault was found; 1: a check failed, or Lyre broke a promise;
   const again = subcommand
     .command('replay <file>')
     .description('repeat a failed run from the file that it wrote') as Subcommand
-  withWatch(again)
+  withProject(withWatch(again))
     .option('--scenario <file>', 'the scenario, if it is not where the file says')
     .option('--shrunk', 'for a workload: the run with the fewest faults that was found')
     .addHelpText(
@@ -74,17 +80,24 @@ Examples:
 }
 
 /** The action of `lyre sim`. @throws UsageError */
-function simulate(settings: SimSettings, io: ProcessIo, file: string | undefined): Promise<number> {
+function simulate(
+  settings: SimSettings,
+  io: ProcessIo,
+  given: string | undefined,
+): Promise<number> {
   const { repro } = settings
   if (settings.capacity !== undefined) {
-    if (file === undefined) {
+    if (given === undefined) {
       throw new UsageError(
         '--capacity needs a scenario: lyre sim shop.mjs --wifi n --capacity till',
       )
     }
     refuseWorkloadFlags(settings)
-    return new CapacityRunner(file, settings, io).search()
+    return new CapacityRunner(given, settings, io).search()
   }
+
+  const project = chosenProject(settings, io, given !== undefined)
+  const file = given ?? project
   if (settings.strict && file === undefined) {
     throw new UsageError('--strict needs a scenario: lyre sim shop.mjs --strict')
   }
@@ -100,34 +113,43 @@ function simulate(settings: SimSettings, io: ProcessIo, file: string | undefined
   const subject =
     file === undefined
       ? new WorkloadSubject((seed) => runOfSeed(settings, seed), repro, io.errors)
-      : scenarioOf(file, settings)
+      : scenarioOf(file, project, settings)
   createReproFolder(repro)
   const runner = new SimRunner(subject, settings, io)
   return seeds ? runner.playMany(seeds) : runner.playOne(settings.seed ?? randomInt(2 ** 32))
 }
 
-function scenarioOf(scenario: string, settings: SimSettings): ScenarioSubject {
+function scenarioOf(
+  scenario: string,
+  project: string | undefined,
+  settings: SimSettings,
+): ScenarioSubject {
   if (/^\w+$/.test(scenario) && !existsSync(scenario)) {
     throw new UsageError(
       `unknown command 'lyre sim ${scenario}'; give the file of a scenario, or replay and a repro file`,
     )
   }
-  if (scenario.endsWith('.json')) {
+  if (scenario !== project && scenario.endsWith('.jsonc')) {
+    throw new UsageError(`a scenario is a program; for a project: lyre sim --project ${scenario}`)
+  }
+  if (scenario !== project && scenario.endsWith('.json')) {
     throw new UsageError(`a scenario is a program; for a repro file: lyre sim replay ${scenario}`)
   }
   refuseWorkloadFlags(settings)
   const folder = settings.repro
-  return new ScenarioSubject({ scenario, settings: scenarioSettingsOf(settings), folder })
+  return new ScenarioSubject({ scenario, project, settings: scenarioSettingsOf(settings), folder })
 }
 
 /** The action of `lyre sim replay`. @throws UsageError */
 function replay(settings: SimSettings, io: ProcessIo, file: string): Promise<number> {
   const json = readReproFile(file)
   const { scenario } = settings
-  const saved = readRun(file, json, scenario)
+  const project = chosenProject(settings, io, true)
+  const saved = readRun(file, json, scenario, project)
   if (saved !== undefined) {
     refuseWorkloadFlags(settings)
     const replay = ['replay', file, ...(scenario === undefined ? [] : ['--scenario', scenario])]
+    if (project !== undefined) replay.push('--project', project)
     const subject = new ScenarioSubject({ ...saved, replay })
     return new SimRunner(subject, settings, io).playOne(saved.plan.seed)
   }

@@ -16,6 +16,8 @@ export interface SeedReport {
 export interface Subject {
   /** The path of the scenario. Undefined for a workload. */
   readonly scenario: string | undefined
+  /** The path of the chosen project file. */
+  readonly project?: string | undefined
   /** Whether the run comes from a repro file, and so is neither shrunk nor saved. */
   readonly isReplay: boolean
   /** A short description of what is tested. */

@@ -159,7 +159,7 @@ function systemOf({ host, realm }: Machine, { env, platform, arch }: NodeJS.Proc
     networkInterfaces: () =>
       Object.fromEntries(
         host.interfaces().map(({ name, address, netmask, loopback: internal }) => {
-          const mac = internal ? '00:00:00:00:00:00' : macOf(`${name} of ${realm.name}`)
+          const mac = internal ? '00:00:00:00:00:00' : macOf(`${name} of ${realm.hostname}`)
           return [name, [{ address, netmask, family: 'IPv4', mac, internal, cidr: null }]]
         }),
       ),

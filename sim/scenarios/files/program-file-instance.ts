@@ -41,9 +41,11 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   static async load(copies: readonly FileCopy[]): Promise<void> {
     const bundles = await bundleAll(copies.map(({ settings }) => settings))
     await loadEntries(bundles.flatMap(({ modules }) => modules))
+    const settled = new Map(copies.map(({ settings }) => [settings.machine, new Set<string>()]))
     for (const [index, copy] of copies.entries()) {
       const bundle = bundles[index] as Bundle
-      copy.#code = { bundle, projectFiles: new ProjectFiles(bundle, () => copy.disk) }
+      const paths = settled.get(copy.settings.machine) as Set<string>
+      copy.#code = { bundle, projectFiles: new ProjectFiles(bundle, () => copy.disk, paths) }
     }
   }
 
@@ -66,7 +68,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   }
 
   get disk(): SimulatedDisk {
-    return this.#shared.simulation.disk(this.name)
+    return this.#shared.simulation.disk(this.settings.machine)
   }
 
   /** The node through which faults reach the process. Undefined while it is down. */
@@ -77,6 +79,11 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   /** The nodes that the program has created. */
   get nodes(): readonly Lyre[] {
     return this.#current?.nodes ?? []
+  }
+
+  /** Whether an earlier process has started a node, but the latest one has not come that far. */
+  get lacksNode(): boolean {
+    return this.#progress.hasStarted && this.#last?.hasStarted === false
   }
 
   kill(signal = 'SIGTERM'): boolean {
@@ -106,11 +113,12 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   start(kept?: KeptIdentity): void {
     if (this.#code === undefined) throw new Error('FileCopy.load() has to come before start()')
     const { simulation } = this.#shared
-    const { name, index, node, options } = this.settings
+    const { name, machine, index, node, options } = this.settings
     const last = this.#last
     const current = new ProgramProcess(
       {
         name,
+        machine,
         index,
         node,
         options,
@@ -120,7 +128,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
         progress: this.#progress,
         anchor: last
           ? simulation.restart(last.anchor)
-          : simulation.createLyre({ name }, { machine: name }),
+          : simulation.createLyre({ name }, { machine }),
         kept: last?.keptBy(kept) ?? {},
         ended: (startError) => this.#restart(startError),
       },
@@ -139,10 +147,11 @@ export class FileCopy implements ProgramFileCopy<unknown> {
 
   /** Kills the process, so its nodes send no goodbye. @returns a function that starts the next process. */
   crash(by: CrashKind, kept?: KeptIdentity): Repair {
-    const { simulation } = this.#shared
+    const { simulation, outages } = this.#shared
     simulation.crash(this.lyre as Lyre, { by })
     this.end()
-    return () => void simulation.schedule(0, () => this.start(kept))
+    const start = (): void => outages.whenUp(this.settings.machine, () => this.start(kept))
+    return () => void simulation.schedule(0, start)
   }
 
   /** Stops all further callbacks of the current process, and aborts its signal. */

@@ -18,6 +18,7 @@ import type { Bundle } from './bundle/bundle.ts'
 import { unwindingError } from './dead-process-unwinding.ts'
 import { ProcessFiles } from './fs/process-files.ts'
 import type { ProjectFiles } from './fs/project-files.ts'
+import { adviceForProject } from './installed-app.ts'
 import { isCausedBySignal } from './lyre-entry-points.ts'
 import { Modules } from './modules.ts'
 import { simulateNavigator } from './navigator.ts'
@@ -39,6 +40,7 @@ const IMPORT_ERROR = 'ERR_VM_DYNAMIC_IMPORT_CALLBACK_MISSING'
 /** The settings that a process gets from the program instance (copy) that starts it. */
 export interface ProcessSettings {
   readonly name: string
+  readonly machine: string
   readonly index: number
   readonly restarts: number
   readonly node: LyreOptions
@@ -93,12 +95,18 @@ export class ProgramProcess implements Machine {
     this.anchor = anchor
     this.host = anchor.host
     this.realm = new Realm({ name, clock: anchor.clock, random, lyre: anchor }, this.#handlers())
+    this.realm.hostname = settings.machine
     this.realm.hasTicksFirst = true
     simulateNavigator(this)
     this.context = { name, index, restarts, calm, signal: this.#aborter.signal }
     const { process } = this.#record
     process.application = this.realm
     this.files = new ProcessFiles(this, process, settings.projectFiles, shared.blocked)
+  }
+
+  /** Whether it has started a node. */
+  get hasStarted(): boolean {
+    return this.#hasStarted
   }
 
   get isPaused(): boolean {
@@ -169,7 +177,7 @@ export class ProgramProcess implements Machine {
       this.#modules?.process.emit('exit', readCode())
     }
     const code = readCode()
-    const error = exitError(code)
+    const error = this.#exitError(code)
     if (code === 0 || this.#restartsOn(code)) this.#die()
     else this.realm.fail(error)
     throw error
@@ -177,7 +185,7 @@ export class ProgramProcess implements Machine {
 
   planExit(code: number): void {
     this.checkAlive()
-    const error = code === 0 ? undefined : exitError(code)
+    const error = code === 0 ? undefined : this.#exitError(code)
     this.#plannedExit = error
     if (code === 0) return
     // Restart the program if it runs no node, and either its node failed to start or the exit code is in `restartOn`.
@@ -218,10 +226,10 @@ export class ProgramProcess implements Machine {
   createLyre(given: LyreOptions, complete = (options: LyreOptions) => options): Lyre {
     this.checkAlive()
     const { admission } = this.#shared
-    const { name, node, kept } = this.#settings
+    const { machine, node, kept } = this.#settings
     const { uuid, port } = this.#first === undefined ? kept : {}
     try {
-      const key = admission.keyOf(name, node)
+      const key = admission.keyOf(machine, node)
       const options = {
         ...complete({ ...copyNodeOptions(given), ...copyNodeOptions(node), ...key }),
         ...key,
@@ -243,8 +251,8 @@ export class ProgramProcess implements Machine {
 
   networkKey(): NetworkKey | string {
     const { admission } = this.#shared
-    const { name, node } = this.#settings
-    return admission.keyOf(name, node).networkKey ?? node.networkKey ?? admission.networkKey
+    const { machine, node } = this.#settings
+    return admission.keyOf(machine, node).networkKey ?? node.networkKey ?? admission.networkKey
   }
 
   #createModules(): Modules {
@@ -360,10 +368,19 @@ export class ProgramProcess implements Machine {
 
   #refusal(what: string, advice: string, site?: string): UsageError {
     const error = new UsageError(
-      `${this.realm.name} cannot be simulated: it ${what}${site === undefined ? '' : ` at ${site}`}. ${namingPackage(advice)}`,
+      `${this.realm.name} cannot be simulated: it ${what}${site === undefined ? '' : ` at ${site}`}. ${this.#advise(namingPackage(advice))}`,
     )
     this.realm.handlers.refuse(error)
     return error
+  }
+
+  #exitError(code: number): Error {
+    const advice = `If that asks for a restart, give program() the option restartOn: [${code}]`
+    return new Error(`the process ended with exit code ${code}. ${this.#advise(advice)}`)
+  }
+
+  #advise(advice: string): string {
+    return this.#settings.bundle.app === undefined ? advice : adviceForProject(advice)
   }
 
   #die(startError?: unknown): void {
@@ -401,9 +418,4 @@ export class ProgramProcess implements Machine {
       },
     }
   }
-}
-
-function exitError(code: number): Error {
-  const advice = `If that asks for a restart, give program() the option restartOn: [${code}]`
-  return new Error(`the process ended with exit code ${code}. ${advice}`)
 }

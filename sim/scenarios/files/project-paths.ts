@@ -19,12 +19,9 @@ export class Project {
   /** For code outside of the project: maps the first segment of a simulated path to the real folder that `/` stands for. */
   readonly #neighbours = new Map<string, string>()
 
-  constructor(file: string) {
-    let folder = dirname(file)
-    while (!existsSync(join(folder, 'package.json')) && dirname(folder) !== folder) {
-      folder = dirname(folder)
-    }
-    this.folder = existsSync(join(folder, 'package.json')) ? folder : dirname(file)
+  /** @param folder overrides the folder that the program sees as `/`. */
+  constructor(file: string, folder: string = packageFolderOf(file)) {
+    this.folder = folder
     this.#above = foldersAbove(this.folder)
     this.#reach = Math.max(0, [this.folder, ...this.#above].findIndex(isRoot))
   }
@@ -64,6 +61,14 @@ export class Project {
     this.#neighbours.set(topOf(path), join(this.folder, climb))
     return path
   }
+}
+
+function packageFolderOf(file: string): string {
+  let folder = dirname(file)
+  while (!existsSync(join(folder, 'package.json')) && dirname(folder) !== folder) {
+    folder = dirname(folder)
+  }
+  return existsSync(join(folder, 'package.json')) ? folder : dirname(file)
 }
 
 function topOf(path: string): string {

@@ -4,6 +4,8 @@ import { describeError } from '../stack-traces.ts'
 
 /** Each copy has to start a node or use a socket, unless its scenario says that it has none. */
 export class StartCheck {
+  /** Whether any process of the copy has started a node. */
+  hasStarted = false
   #isDue: boolean
   /** Why a node did not start, if none has started since. */
   #startError: unknown
@@ -16,6 +18,7 @@ export class StartCheck {
 
   /** A node has started. */
   started(): void {
+    this.hasStarted = true
     this.#isDue = false
     this.#startError = undefined
   }

@@ -8,7 +8,7 @@ import type { Project } from '../project-paths.ts'
 import { coveredModules } from './coverage.ts'
 import { findMetadataRequest } from './decorator-metadata-check.ts'
 import { checkImportedNames } from './import-rules.ts'
-import { type BundleRequest, type Imported, programPlugin } from './plugin.ts'
+import { type BundleRequest, type Imported, ORIGINAL, programPlugin } from './plugin.ts'
 import { findWaiting } from './top-level-await.ts'
 import { ENTRY, type SpecialFiles } from './virtual-modules.ts'
 
@@ -96,7 +96,9 @@ async function buildOnce(
     logLevel: 'silent',
   })
   const textOf = (ending: string) => outputFiles.find(({ path }) => path.endsWith(ending))?.text
-  const files = Object.keys(metafile.inputs).filter((path) => !/^\w{2,}:/.test(path))
+  const files = Object.keys(metafile.inputs).filter(
+    (path) => !/^\w{2,}:/.test(path) && !path.endsWith(ORIGINAL),
+  )
   return {
     text: textOf('.js') as string,
     map: new SourceMap(JSON.parse(textOf('.map') as string)),

@@ -50,7 +50,7 @@ export interface Loader {
 }
 
 /** A program that is ready to start. */
-export interface Bundle {
+export interface Bundle extends Pick<BundleRequest, 'app'> {
   readonly project: Project
   /** The simulated path of its main file. */
   readonly main: string
@@ -86,7 +86,7 @@ export async function bundleAll(requests: readonly BundleRequest[]): Promise<Bun
   try {
     const all: Bundle[] = []
     for (const request of requests) {
-      const key = JSON.stringify([request.file, request.replaced])
+      const key = JSON.stringify([request.file, request.replaced, request.app])
       if (!bundles.has(key)) {
         const esbuild = findEsbuild(request.file)
         used.add(esbuild)
@@ -117,7 +117,7 @@ function findEsbuild(file: string): typeof Esbuild {
 }
 
 async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<Bundle> {
-  const project = new Project(request.file)
+  const project = new Project(request.file, request.app?.folder)
   const { folder } = project
   const refuse = (error: unknown): never => {
     throw explain(error, request.file, folder)
@@ -147,6 +147,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   const createModuleObjects = prepareModuleObjects(inputs, main, project)
   return {
     project,
+    app: request.app,
     main: project.simulatedPathOf(request.file),
     sources: new Set([
       ...own.map((path) => project.simulatedPathOf(join(folder, path))),

@@ -3,10 +3,11 @@
 import { isBuiltin } from 'node:module'
 import { basename, dirname } from 'node:path'
 import type { OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from 'esbuild'
+import type { InstalledApp } from '../installed-app.ts'
 import type { Project } from '../project-paths.ts'
 import { errorOfAttribute, errorOfImport, importKey } from './import-rules.ts'
 import { absentJsonOf, diskPathOf, importOfJson } from './json.ts'
-import { isPath, isTypeScript, nameOf } from './module-names.ts'
+import { isPath, isTypeScript, nameOf, quote } from './module-names.ts'
 import { withSimulatedPaths } from './simulated-paths.ts'
 import { type SpecialFiles, VIRTUAL, VirtualModules } from './virtual-modules.ts'
 
@@ -16,11 +17,15 @@ const LYRE = /^lyre($|\/(?!yjs$|automerge$|package\.json$))/
 const ADAPTER_FILE = /[\\/]services[\\/]documents[\\/](yjs|automerge)\.mjs$/
 /** Marks the plugin's own calls of build.resolve(), so that it does not handle them recursively. */
 const ASKED = Symbol('asked')
+/** The suffix of a file that its own mock imports, so that it is not replaced there. */
+export const ORIGINAL = '?original'
 
 /** A program, and the keys of its option `modules`. */
 export interface BundleRequest {
   readonly file: string
   readonly replaced: readonly string[]
+  /** Only the programs of a project file have it. */
+  readonly app?: InstalledApp | undefined
 }
 
 /** What the plugin finds in a program. */
@@ -45,18 +50,21 @@ interface Context {
   readonly virtual: VirtualModules
   /** Maps each replaced module (a file by its real path, any other by name) to its key in the option `modules`. */
   readonly keys: ReadonlyMap<string, string>
+  /** Like `keys`, but maps to the files that the project file names as mocks. */
+  readonly mocks: ReadonlyMap<string, string>
 }
 
 /** @param imported is filled with what the program imports. */
 export function programPlugin(
-  { file, replaced }: BundleRequest,
+  { file, replaced, app }: BundleRequest,
   project: Project,
   imported: Imported,
   special: SpecialFiles,
 ): Plugin {
   const keys = new Map<string, string>()
   const virtual = new VirtualModules(file, special, imported.replacements)
-  const context = { file, project, imported, virtual, keys }
+  const mocks = new Map(app?.mocks.map(([original, mock]) => [nameOf(original), mock]))
+  const context = { file, project, imported, virtual, keys, mocks }
   return {
     name: 'lyre',
     setup(build) {
@@ -69,11 +77,18 @@ export function programPlugin(
         resolveDir: project.folder,
       }))
       // Replace files here too, because esbuild skips onResolve() for the files that match an import() with a pattern.
-      build.onLoad({ filter: /./, namespace: 'file' }, ({ path }) => {
+      build.onLoad({ filter: /./, namespace: 'file' }, ({ path, suffix }) => {
         const key = keys.get(path)
         if (key !== undefined) {
           imported.replacedFiles.add(path)
           return { contents: virtual.importOf(key), loader: 'js' }
+        }
+        const mock = suffix === ORIGINAL ? undefined : mocks.get(path)
+        if (mock !== undefined) {
+          imported.replacedFiles.add(path)
+          const from = quote(mock)
+          const contents = `export * from ${from}; import * as all from ${from}; export default all.default`
+          return { contents, loader: 'js' }
         }
         const json = diskPathOf(project, path)
         if (json !== undefined) return { contents: importOfJson(json), loader: 'js' }
@@ -89,7 +104,7 @@ async function resolve(
   context: Context,
 ): Promise<OnResolveResult | undefined> {
   const { path, kind, importer, resolveDir } = args
-  const { project, imported, virtual, keys } = context
+  const { project, imported, virtual, keys, mocks } = context
   if (args.pluginData === ASKED) return undefined
   if (virtual.texts.has(path)) return { path, namespace: VIRTUAL }
   const isImport = kind !== 'require-call'
@@ -100,6 +115,8 @@ async function resolve(
   const name = path === '../../index.mjs' && ADAPTER_FILE.test(importer) ? 'lyre' : nameOf(path)
   const key = isPath(name) ? undefined : keys.get(name)
   if (key !== undefined) return replacing(key)
+  const mock = isPath(name) ? undefined : mocks.get(name)
+  if (mock !== undefined && mock !== importer) return { path: mock }
   if (isBuiltin(name) || LYRE.test(name)) {
     imported.modules.add(name)
     return virtual.fromLoader('module', name)
@@ -113,6 +130,9 @@ async function resolve(
     imported.replacedImports.set(importKey(args), found.path)
     return replacing(fileKey)
   }
+  const fileMock = mocks.get(found.path)
+  if (fileMock === importer) return { path: found.path, suffix: ORIGINAL }
+  if (fileMock !== undefined) return { path: fileMock }
   const json = isImport ? undefined : diskPathOf(project, found.path)
   if (json !== undefined) {
     imported.requiredJson.add(json)

@@ -1,5 +1,6 @@
 // Decides which project files appear on the simulated disk. The scenario has to declare the content of a project file that the program
 // reads, because a program that misses the file would silently use its defaults.
+// With a project file, the disk has the files that a deploy would bring.
 
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { posix, relative, sep } from 'node:path'
@@ -7,6 +8,7 @@ import { exists, makeFolder } from '../../../../src/host/disk/blocking-calls.ts'
 import type { FileCalls, FileSystem, Opening } from '../../../../src/host/disk/file-system.ts'
 import type { SimulatedDisk } from '../../../world/disk/simulated-disk.ts'
 import type { Bundle } from '../bundle/bundle.ts'
+import { type InstalledApp, shippedPathOf } from '../installed-app.ts'
 import { type Machine, REPLACE } from '../process-interface.ts'
 import { isOfPackage } from '../project-paths.ts'
 
@@ -19,6 +21,7 @@ const LOOKUP_CALLS: ReadonlySet<string> = new Set([
   'readdir',
   'readlink',
 ])
+const REMOVING_CALLS: ReadonlySet<string> = new Set(['unlink', 'rmdir', 'rename'])
 /** The calls that can create a path, with the index of that argument. */
 const CREATING_CALLS: ReadonlyMap<string, number> = new Map([
   ['open', 0],
@@ -33,9 +36,11 @@ export class ProjectFiles {
   readonly #bundle: Bundle
   readonly #disk: () => SimulatedDisk
   /** Paths that need no further check: those in `files`, and project paths that the program has created or that were copied. */
-  readonly #settled = new Set<string>()
+  readonly #settled: Set<string>
 
-  constructor(bundle: Bundle, disk: () => SimulatedDisk) {
+  /** @param settled an empty set, which the copies of one machine share. */
+  constructor(bundle: Bundle, disk: () => SimulatedDisk, settled: Set<string>) {
+    this.#settled = settled
     this.#bundle = bundle
     this.#disk = disk
   }
@@ -58,15 +63,44 @@ export class ProjectFiles {
     const given = args[CREATING_CALLS.get(call) ?? 0]
     if (typeof given !== 'string') return
     const path = posix.resolve('/', given)
+    const { app } = this.#bundle
+    const isOfApp = app !== undefined && !isOfPackage(path)
+    if (isOfApp) {
+      for (const one of args.filter((arg) => typeof arg === 'string')) {
+        this.#ship(app, fs, posix.resolve('/', one), call === 'readdir')
+        if (REMOVING_CALLS.has(call)) this.#settled.add(posix.resolve('/', one))
+      }
+    }
     if (call === 'readdir' && isOfPackage(path)) this.#copyFolder(machine, fs, path)
     if (this.#settled.has(path) || exists(fs, path)) return
     if (DEVICES.test(path)) {
       const advice = `${REPLACE}, or give the file a content with the option \`files\``
       machine.refuse(`uses ${path}`, advice)
     }
+    if (isOfApp && path !== '/package.json' && !this.#bundle.sources.has(path)) return
     const isRead = call === 'open' ? (args[1] as Opening).flags[0] === 'r' : LOOKUP_CALLS.has(call)
     if (isRead) this.#checkRead(machine, fs, given, call)
     else if (CREATING_CALLS.has(call)) this.#checkNew(machine, fs, given, call)
+  }
+
+  /** Copies a path of the application at its first use, because the whole may be large. */
+  #ship(app: InstalledApp, fs: FileSystem, path: string, isListed = false): void {
+    const isNew = !this.#settled.has(path) && !exists(fs, path)
+    if (!isNew && !isListed) return
+    const real = shippedPathOf(app, path)
+    if (real === undefined) {
+      // The program may be about to create a file in a folder of the application.
+      this.#ship(app, fs, posix.dirname(path))
+      return
+    }
+
+    if (!statSync(real).isDirectory()) {
+      if (isNew) this.#disk().writeFile(path, readFileSync(real))
+      return
+    }
+    if (isNew) makeFolder(fs, path)
+    if (!isListed || !exists(fs, path)) return
+    for (const name of readdirSync(real).sort()) this.#ship(app, fs, posix.join(path, name))
   }
 
   /** Copies the entries of a package's folder, because the package is about to list them. */

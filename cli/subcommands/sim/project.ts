@@ -1,0 +1,40 @@
+// The part of a project file in `lyre sim`.
+
+import { relative } from 'node:path'
+import { readProject } from '../../../project/read.ts'
+import { UsageError } from '../../../sim/index.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import { projectOf } from '../../shared/project.ts'
+import { buildProject } from '../../shared/project-build.ts'
+import { firstFlag, type SimSettings, WORKLOAD_FLAGS } from './settings.ts'
+
+/**
+ * The file of --project, or the nearest one if the command has neither a scenario nor a workload.
+ * @throws UsageError if it has a mistake.
+ */
+export function chosenProject(
+  settings: SimSettings,
+  io: ProcessIo,
+  hasScenario: boolean,
+): string | undefined {
+  const hasSubject = hasScenario || firstFlag(settings, WORKLOAD_FLAGS) !== undefined
+  if (hasSubject && settings.project === undefined) return undefined
+
+  const project = projectOf(settings, io)
+  return project && relative('.', project.file)
+}
+
+/** Builds a project, and names the programs that will not run. @throws UsageError if it fails. */
+export async function buildForSimulation(file: string, io: ProcessIo): Promise<void> {
+  const project = readProject(file)
+  try {
+    await buildProject(project, io)
+  } catch (cause) {
+    // Any other error would give exit code 1, which means that a check has failed.
+    throw new UsageError((cause as Error).message, { cause })
+  }
+
+  const names = project.programs.filter(({ kind }) => kind === 'lyre').map(({ name }) => name)
+  if (names.length === 0) return
+  io.errors.write(`the simulator runs no commands of Lyre, so it leaves out ${names.join(', ')}\n`)
+}

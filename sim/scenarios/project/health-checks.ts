@@ -1,0 +1,64 @@
+// The checks that each project gets: no program lacks a right, and each one recovers.
+
+import type { ProjectProgram } from '../../../project/model.ts'
+import { matches } from '../../../protocol/base/glob-patterns.ts'
+import type { Problem } from '../../../protocol/status/status.ts'
+import type { FileCopy } from '../files/program-file-instance.ts'
+import type { ScenarioTools } from '../scenario.ts'
+
+export interface HealthOptions {
+  /** The copies of each simulated program, by its name. */
+  readonly programs: ReadonlyMap<string, readonly FileCopy[]>
+  /** The commands of Lyre, which do not run. */
+  readonly leftOut: readonly ProjectProgram[]
+  readonly tolerate: readonly string[]
+  warn(text: string): void
+}
+
+/** These problems report the injected crashes themselves, and stay long after them. */
+const AFTERMATH: readonly string[] = ['peer-missing', 'peer-restarting', 'problems-omitted']
+
+export function addHealthChecks(
+  { always, eventually }: ScenarioTools,
+  { programs, leftOut, tolerate, warn }: HealthOptions,
+): void {
+  const problemsOf = ({ nodes }: FileCopy): Problem[] =>
+    nodes.flatMap((lyre) => lyre.problems()).filter(({ code }) => !tolerate.includes(code))
+
+  const all = [...programs.values()].flat()
+  always('each program has the rights that it needs in `may`', () =>
+    all.flatMap(problemsOf).every(({ code }) => code !== 'forbidden'),
+  )
+
+  const isExcused = (name: string, problem: Problem): boolean => {
+    const missed = leftOut.find((program) => mayCause(program, problem))
+    if (missed === undefined) return false
+    warn(`${name} ends with ${problem.code}, which is tolerated because ${missed.name} is left out`)
+    return true
+  }
+  for (const [name, copies] of programs) {
+    // Programs may exit and restart on purpose, so their copies need not be well at one instant.
+    let ailing = copies
+    const hasRecovered = (copy: FileCopy): boolean =>
+      !copy.lacksNode && problemsOf(copy).every((one) => !isLasting(one) || isExcused(name, one))
+    eventually(`${name} runs again without a problem`, () => {
+      ailing = ailing.filter((copy) => !hasRecovered(copy))
+      return ailing.length === 0
+    })
+  }
+}
+
+/** A loss has a count, and stays listed for a day although the program works again. */
+function isLasting({ severity, count, code }: Problem): boolean {
+  return severity === 'problem' && count === null && !AFTERMATH.includes(code)
+}
+
+/** Whether the absence of a program can explain a problem, which then names what it provides. */
+function mayCause({ name, may, nodes }: ProjectProgram, { code, subject, text }: Problem): boolean {
+  const provided = [...nodes, ...[...may].flatMap(([right, all]) => (right === 'call' ? [] : all))]
+  // A stuck loop does not say what it waits for.
+  if (code === 'round-stuck') return provided.length > 0
+
+  const words = [subject, ...text.split(/[\s,;:'"`()]+/)].flatMap((one) => [one, ...one.split('.')])
+  return [`*/${name}`, ...provided].some((pattern) => words.some((word) => matches(pattern, word)))
+}

@@ -1,0 +1,101 @@
+// Turns a program of a project into a program file that starts as it does on its real machine.
+
+import { existsSync, realpathSync } from 'node:fs'
+import { join } from 'node:path'
+import {
+  nodeNameOf,
+  type Project,
+  type ProjectMachine,
+  type ProjectProgram,
+} from '../../../project/model.ts'
+import { UsageError } from '../../../src/errors.ts'
+import { TEXT_OPTIONS } from '../../../src/node/flag-options.ts'
+import type { InstalledApp } from '../files/installed-app.ts'
+import { envOf, filesOf } from '../files/options.ts'
+import type { ProgramFileOptions } from '../files/types.ts'
+import type { FetchHandler } from '../program-types.ts'
+import type { ProjectProgramOptions } from './types.ts'
+
+/** A program on one of its machines. */
+export interface Placement {
+  readonly project: Project
+  readonly machine: ProjectMachine
+  readonly program: ProjectProgram
+}
+
+/** These variables name interfaces, addresses and keys that simulated machines do not have. */
+const SITE_VARIABLES: ReadonlySet<string> = new Set(
+  Object.values(TEXT_OPTIONS)
+    .map(({ variable }) => variable)
+    .filter((name) => !/^LYRE_(NAME|LOG_LEVEL|BEACON_INTERVAL)$/.test(name)),
+)
+
+/** @throws UsageError if a file is missing. */
+export function installedAppOf({ app, exclude, mocks }: Project): InstalledApp {
+  return {
+    folder: builtPath(app),
+    exclude,
+    mocks: mocks.map(({ kind, original, replacement }) => [
+      kind === 'file' && existsSync(original) ? realpathSync(original) : original,
+      builtPath(replacement),
+    ]),
+  }
+}
+
+/** The real path of a program's file, or of its mock. @throws UsageError if it is missing. */
+export function mainFileOf({ folder, mocks }: InstalledApp, { command }: ProjectProgram): string {
+  const file = builtPath(join(folder, command[0] as string))
+  return new Map(mocks).get(file) ?? file
+}
+
+/** The options of a copy: those of the project file, and those that the scenario adds. */
+export function optionsOf(
+  placement: Placement,
+  added: ProjectProgramOptions,
+  warn: (text: string) => void,
+): ProgramFileOptions {
+  const { project, program } = placement
+  const state = `/var/lib/${project.name}/${program.name}`
+  const folders = [`${state}/`, ...project.data.filter((path) => path.endsWith('/'))]
+
+  return {
+    ...added,
+    node: added.node ?? false,
+    args: added.args ?? program.command.slice(1),
+    env: (copy) => ({ ...variablesOf(placement, state), ...envOf(added, copy) }),
+    files: (copy) =>
+      Object.fromEntries([...folders.map((path) => [path, '']), ...filesOf(added, copy)]),
+    fetch: added.fetch ?? acceptingServer(program, warn),
+  }
+}
+
+function variablesOf({ machine, program }: Placement, state: string): Record<string, string> {
+  const variables = [...machine.env, ...program.env].filter(([name]) => !SITE_VARIABLES.has(name))
+  return {
+    HOME: state,
+    LYRE_STATE: state,
+    LYRE_DEFAULT_NAME: nodeNameOf(machine, program),
+    ...Object.fromEntries(variables),
+    ...Object.fromEntries(program.secrets.map((name) => [name, placeholderOf(name)])),
+  }
+}
+
+/** A URL also serves as a token or password, while the secret of a webhook has to be a URL. */
+function placeholderOf(secret: string): string {
+  return `https://placeholder.invalid/${secret}`
+}
+
+function acceptingServer({ name }: ProjectProgram, warn: (text: string) => void): FetchHandler {
+  return ({ url }) => {
+    warn(
+      `${name} uses fetch() for ${new URL(url).origin}, which the simulator answers with status 200 and {}. ` +
+        `For other answers, write a scenario with project({ programs: { '${name}': { fetch } } })`,
+    )
+    return Response.json({})
+  }
+}
+
+function builtPath(path: string): string {
+  if (existsSync(path)) return realpathSync(path)
+  throw new UsageError(`there is no ${path}: build the project first`)
+}

@@ -1,0 +1,141 @@
+/** The tool project(), which gives a scenario the machines of a project file. */
+
+import t, { type Test } from 'tap'
+import type { ProjectOptions, SimulatedProject } from '../../../sim/index.ts'
+import { planScenario, runScenario } from '../../../sim/scenarios/run.ts'
+import { scenario } from '../../../sim/scenarios/scenario.ts'
+import { writeProject } from '../../support/program-files.ts'
+
+const IDLE = 'setInterval(() => {}, 1_000);'
+const START = `import { startLyre } from 'lyre'; import fs from 'node:fs'
+  const lyre = await startLyre();`
+const ONE = { run: 'one.mjs' }
+const PAIR = { programs: { one: ONE, two: ONE }, machines: { pi: { programs: ['one', 'two'] } } }
+
+/** Writes a project whose program `one` has this code. @returns the project file. */
+function write(t: Test, code: string, settings: object = {}, files: object = {}): string {
+  const base = { programs: { one: ONE }, machines: { pi: { programs: ['one'] } } }
+  const text = JSON.stringify({ name: 'site', app: 'dist', ...base, ...settings })
+  return writeProject(t, { 'lyre.jsonc': text, 'dist/one.mjs': code, ...files })
+}
+
+async function play(file: string, schedule = [], options: ProjectOptions = {}) {
+  let site: SimulatedProject
+  const made = scenario(({ project }) => {
+    site = project({ file, ...options })
+  })
+  const lines: string[] = []
+  const output = ({ at, name, text }) => lines.push(`${Math.floor(at / 1_000)} ${name}: ${text}`)
+  const plan = { seed: 1, stormMs: 0, calmMs: 20_000, schedule }
+  return { ...(await runScenario(made, plan, { output })), lines, site }
+}
+
+function crash(name: string, by: string, at: number, ms: number): object {
+  return { kind: 'crash', machines: [name], by, at, ms }
+}
+
+t.test('a program gets its name, arguments, variables and state folder', async (t) => {
+  const code = `${START} import os from 'node:os'; const { A, B, C, HOME } = process.env
+    console.log(lyre.name, os.hostname(), process.argv[2], A, B, C, HOME, fs.existsSync(HOME))`
+  const file = write(t, code, {
+    programs: { one: { run: 'one.mjs --fast', env: { B: 'program' } } },
+    machines: { pi: { programs: ['one'], env: { A: 'pi', B: 'pi', LYRE_INTERFACE: 'wlan0' } } },
+  })
+  const { site, verdict } = await play(file, [], { programs: { one: { env: { C: 'added' } } } })
+  t.equal(verdict, 'passed')
+  t.same(site.program('one').copies[0].output, [
+    'pi/one pi --fast pi program added /var/lib/site/one true',
+  ])
+  t.throws(() => site.program('two'), /no simulated program two; it has one/)
+  await t.rejects(play(file, [], { programs: { one: { count: 2 } } }), /count/)
+})
+
+t.test('programs of a machine are killed alone, but share its power and sleep', async (t) => {
+  const file = write(t, `${IDLE} console.log('up')`, PAIR)
+  const kill = crash('pi/one', 'kill', 1_000, 2_000)
+  const restarts = async (...more: object[]) => (await play(file, [kill, ...more])).lines.slice(2)
+  t.same(await restarts(), ['3 pi/one: up'])
+  t.same(await restarts(crash('pi', 'power', 2_000, 3_000)), ['5 pi/one: up', '5 pi/two: up'])
+  t.same(await restarts({ kind: 'sleep', machines: ['pi'], at: 2_000, ms: 3_000 }), [
+    '5 pi/one: up',
+  ])
+})
+
+t.test('spare protects a program and its machine, but not the processes beside it', async (t) => {
+  const file = write(t, IDLE, PAIR)
+  const made = scenario(({ project }) => project({ file, programs: { one: { spare: true } } }))
+  const { schedule } = planScenario(made, { seed: 1, faults: 'crash,pause', stormMs: 600_000 })
+  t.same(new Set(schedule.flatMap(({ machines }) => machines)), new Set(['pi/two']))
+})
+
+t.test('a missing right fails the run, even if the program catches the error', async (t) => {
+  const code = `${START} try { lyre.set('level', 1) } catch {}`
+  const playWith = (may: object) =>
+    play(write(t, code, { programs: { one: { ...ONE, may } }, roles: { everyone: {} } }))
+  t.match((await playWith({})).failure, { check: /rights/, problems: [{ code: 'forbidden' }] })
+  t.equal((await playWith({ set: ['level'] })).verdict, 'passed')
+})
+
+t.test('a program that hangs before its node starts again has not recovered', async (t) => {
+  const lock = `${IDLE} if (fs.existsSync('lock')) await new Promise(() => {})
+    fs.writeFileSync('lock', '');`
+  const { failure } = await play(write(t, lock + START), [crash('pi/one', 'kill', 1_000, 100)])
+  t.match(failure, { check: 'one runs again without a problem' })
+})
+
+t.test('a lasting problem fails the run, unless a left-out program explains it', async (t) => {
+  const code = `${START} import { use } from 'lyre/services'
+    lyre.every(1_000, () => use(lyre, 'photos', { timeoutMs: 500 }).take())`
+  const serving = (service: string): string =>
+    write(t, code, {
+      programs: {
+        one: { ...ONE, may: { call: ['photos.take'] } },
+        camera: { lyre: 'pipe -- python3 camera.py', may: { serve: [service] } },
+      },
+      machines: { pi: { programs: ['one', 'camera'] } },
+    })
+  t.match(await play(serving('photos')), { verdict: 'passed', warnings: [/camera is left out/] })
+  const other = serving('films')
+  t.match((await play(other)).failure, { problems: [{ code: 'round-failed' }] })
+  t.equal((await play(other, [], { tolerate: ['round-failed'] })).verdict, 'passed')
+})
+
+t.test('a secret is a placeholder, and fetch() succeeds with a warning', async (t) => {
+  const code = 'const { url, ok } = await fetch(process.env.HOOK); console.log(url, ok)'
+  const settings = { programs: { one: { ...ONE, secrets: ['HOOK'] } } }
+  const { lines, warnings } = await play(write(t, code, settings, { '.env': 'HOOK=real' }))
+  t.same(lines, ['0 pi/one: https://placeholder.invalid/HOOK true'])
+  t.match(warnings, [/one uses fetch\(\)/])
+})
+
+t.test('the working folder has the files that travel, until they are deleted', async (t) => {
+  const code = `${IDLE} import fs from 'node:fs'
+    fs.appendFileSync('texts/a', '!')
+    fs.unlinkSync('texts/b')
+    console.log(fs.readFileSync('texts/a', 'utf8'), ...fs.readdirSync('texts'))
+    console.log(fs.existsSync('.env'), fs.existsSync('lyre.jsonc'))`
+  const files = { 'dist/texts/a': 'A', 'dist/texts/b': '', 'dist/texts/c': '', 'dist/.env': '' }
+  const { lines } = await play(write(t, code, {}, files))
+  t.same(lines, ['0 pi/one: A! a c', '0 pi/one: false false'])
+})
+
+t.test('mocks replace packages and files, and a scenario overrides them', async (t) => {
+  const code = `${IDLE} import { pin } from 'onoff'; import { probe } from './parts/probe.mjs'
+    console.log(pin, probe, (await import('./parts/' + process.env.PART + '.mjs')).probe)`
+  const mocks = { onoff: 'pin.mjs', './parts/probe.mjs': 'mock.mjs' }
+  const files = {
+    'dist/pin.mjs': 'export const pin = 7',
+    'dist/parts/probe.mjs': 'export const probe = 1',
+    'dist/mock.mjs':
+      "import * as real from './parts/probe.mjs'; export const probe = real.probe + 1",
+  }
+  const file = write(t, code, { mocks, env: { PART: 'probe' } }, files)
+  t.same((await play(file)).lines, ['0 pi/one: 7 2 2'])
+  const programs = { one: { modules: { './parts/probe.mjs': { probe: 3 } } } }
+  t.same((await play(file, [], { programs })).lines, ['0 pi/one: 7 3 3'])
+})
+
+t.test('the advice for real hardware names the mocks of the project file', async (t) => {
+  const file = write(t, "import fs from 'node:fs'; fs.readFileSync('/dev/i2c-1')")
+  await t.rejects(play(file), /uses \/dev\/i2c-1 .* "mocks" in the project file/)
+})
