@@ -14,10 +14,13 @@ import { type Lyre, UsageError } from '../../../src/index.ts'
 import { type DeviceListing, devices, hasDevices } from '../../../src/libraries/devices/index.ts'
 import { listNames } from '../../shared/event-formatter.ts'
 import { ownCommand } from '../../shared/flags.ts'
+import type { KeySettings } from '../../shared/key-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Visit, VisitHooks } from '../../shared/subcommand-runner.ts'
 import { askYesOrNo } from '../../terminal/prompts.ts'
 import { isRefused } from '../feed/settings.ts'
+import { commandFor } from '../install/fleet/comparison.ts'
+import { describeMissingKey, recoveryCommand } from './joining.ts'
 import { ignoreTimeout } from './list-change.ts'
 
 /** The flags that replace the question before a change of the list. */
@@ -41,12 +44,15 @@ export async function addRulesForDeploy(
   flags: ConsentFlags,
   io: ProcessIo,
 ): Promise<void> {
-  const listing = await readList(context, project)
-  const added = listing === undefined ? [] : missingRules(project, listing).map(formatRule)
-  if (listing === undefined || added.length === 0) return
+  if (!hasDevices(context.lyre)) return
+  const listing = devices(context.lyre).list()
+  const added = missingRules(project, listing).map(formatRule)
+  if (added.length === 0) return
 
   if (!isOwner(context.lyre)) {
-    context.warn(`the list of devices lacks rules: ${added.join(', ')}. ${ownerAdvice(listing)}`)
+    context.warn(
+      `the list of devices lacks rules: ${added.join(', ')}. ${ownerAdvice(project, listing)}`,
+    )
     return
   }
   showChanges(context, project, { added })
@@ -64,11 +70,7 @@ export async function readList(
 ): Promise<DeviceListing | undefined> {
   await lyre.start({ signal })
   await lyre.synced({ signal })
-  if (isRefused(lyre)) {
-    throw new UsageError(
-      `this computer is not in the list of devices: run ${ownCommand()} devices recover with the recovery key, or let an owner run ${ownCommand()} pair --as NAME`,
-    )
-  }
+  if (isRefused(lyre)) throw new UsageError(describeRefusal(project))
 
   const listing = hasDevices(lyre) ? devices(lyre).list() : undefined
   for (const note of unenforcedNotes(project, listing)) warn(note)
@@ -79,19 +81,9 @@ export function isOwner(lyre: Lyre): boolean {
   return lyre.device?.roles.includes('owner') === true
 }
 
-export function ownerAdvice(listing: DeviceListing): string {
+export function ownerAdvice(project: Project, listing: DeviceListing): string {
   const owners = listing.devices.filter(({ roles }) => roles.includes('owner'))
-  return `Only an owner can change the list: run this on ${owners.map(({ name }) => name).join(' or ')}, or first run ${ownCommand()} devices recover with the recovery key`
-}
-
-/** How a computer that has only the project gets the keys of its machines. */
-export function joiningAdvice(ssh: string): string {
-  return [
-    'To join their network, run:',
-    `  ssh -t ${ssh} sudo lyre pair   # shows a code, and waits`,
-    `  ${ownCommand()} pair --join   # in a second terminal; asks for the code`,
-    `  ${ownCommand()} devices recover   # with a list of devices; asks for the recovery key`,
-  ].join('\n')
+  return `Only an owner can change the list: run this on ${owners.map(({ name }) => name).join(' or ')}, or first run ${recoveryCommand(project)} with the recovery key`
 }
 
 export function showChanges(
@@ -154,8 +146,11 @@ export async function spreadList({ lyre, signal, warn }: Visit): Promise<void> {
 }
 
 /** Says for `lyre status` how the list differs from the project. */
-export function describeList(lyre: Lyre, project: Project): string[] {
-  if (!hasDevices(lyre)) return isRefused(lyre) ? [] : unenforcedNotes(project, undefined)
+export function describeRights(lyre: Lyre, project: Project, flags: KeySettings): string[] {
+  if (isRefused(lyre)) return [describeRefusal(project)]
+  if (!hasDevices(lyre))
+    return describeMissingKey(project, flags)?.split('\n') ?? unenforcedNotes(project, undefined)
+
   const listing = devices(lyre).list()
   const listed = project.machines.filter((machine) =>
     listing.devices.some(({ name }) => name === machine.name),
@@ -174,8 +169,8 @@ export function describeList(lyre: Lyre, project: Project): string[] {
   const note = (state: string, lines: readonly string[], remedy: string): string[] =>
     lines.length === 0 ? [] : [`${state} in the list of devices: ${lines.join(', ')}. ${remedy}`]
   return [
-    ...note('missing', missing, `Add that with ${ownCommand()} install`),
-    ...note('surplus', surplus, `Remove that with ${ownCommand()} install --prune`),
+    ...note('Missing', missing, `Add that with ${commandFor(project, 'install')}`),
+    ...note('Surplus', surplus, `Remove that with ${commandFor(project, 'install', '--prune')}`),
     ...unenforcedNotes(project, listing),
   ]
 }
@@ -188,7 +183,11 @@ function unenforcedNotes(project: Project, listing: DeviceListing | undefined): 
   if (listing?.isEnforced || rulesOf(project).length === 0) return []
   const why =
     listing === undefined
-      ? `without a key for each device: ${ownCommand()} devices init begins a list of devices`
-      : `until you run ${ownCommand()} devices enforce`
+      ? `without a key for each device: ${commandFor(project, 'devices', 'init')} begins a list of devices`
+      : `until you run ${commandFor(project, 'devices', 'enforce')}`
   return [`"may" in ${basename(project.file)} has no effect ${why}`]
+}
+
+function describeRefusal(project: Project): string {
+  return `this computer is not in the list of devices: run ${recoveryCommand(project)} with the recovery key, or let an owner run ${ownCommand()} pair --as NAME`
 }

@@ -31,9 +31,11 @@ import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { defaultName } from '../../shared/user-identity.ts'
 import { PUBLISHER_HEADERS } from '../../shared/visitor-headers.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
+import { describeMissingKey } from '../devices/joining.ts'
+import { YES_HELP } from '../devices/project-rules.ts'
 import { mainWarnings, refuseOtherPackage } from '../install/installed-project.ts'
 import { DEFAULT_GROUP } from '../install/settings.ts'
-import { checkMachines, describeAbsent } from './project-deploy.ts'
+import { describeAbsent, prepareDeploy } from './project-deploy.ts'
 import { showReading } from './read-progress.ts'
 import { RolloutReport } from './rollout-report.ts'
 
@@ -54,6 +56,7 @@ interface DeploySettings extends NodeSettings {
   readonly packages?: boolean
   readonly withoutPackages?: boolean
   readonly withoutNode?: true
+  readonly yes?: true
   readonly replace?: true
   readonly expect?: readonly string[]
   readonly batch?: number
@@ -82,6 +85,7 @@ export function declare(subcommand: Subcommand): void {
     .option('--without-packages', 'send only the folder')
     .option('--without-node', 'accept a program that no longer keeps a node')
     .option('--replace', 'accept a package.json with another name than on the machines')
+    .option('--yes', YES_HELP)
     .option('--expect <peers>', 'machines that have to get it: pi1,pi2', commaSeparated(parseText))
     .option(
       '--probation <duration>',
@@ -154,6 +158,9 @@ async function deployProject(
     )
   }
 
+  const refusal = describeMissingKey(project, settings)
+  if (refusal !== undefined) throw new UsageError(refusal)
+
   if (!settings.back) await buildProject(project, io)
   const data = [...project.data, ...(settings.data ?? [])]
   return await rollOut(
@@ -185,13 +192,13 @@ function rollOut(source: Source, settings: DeploySettings, io: ProcessIo): Promi
       onRollout: report.update.bind(report),
     }
     const cancel = network.schedule(SILENCE_MS, () => {
-      if (report.hasMachines) return
+      if (report.hasMachines || project) return
       print(`looking for the machines of ${sanitize(group)}. Ctrl-C ends this`)
       if (report.hasBegun) print('if they know the application by another name, add --as NAME')
     })
     try {
       await lyre.start({ signal })
-      const expect = project ? await checkMachines(visit, project, settings) : settings.expect
+      const expect = project ? await prepareDeploy(visit, project, settings, io) : settings.expect
       const rollout =
         folder === undefined || back
           ? await deployBack(lyre, group, {

@@ -5,8 +5,10 @@ import { basename, join } from 'node:path'
 import type { Project } from '../../../project/model.ts'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import type { Installation } from '../../../src/libraries/files/index.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
+import { addRulesForDeploy, type ConsentFlags, readList } from '../devices/project-rules.ts'
 import {
   commandFor,
   compareMachines,
@@ -20,9 +22,22 @@ import {
 /** How long a machine may take to appear before the deploy goes on without it. */
 const SEARCH_MS = 4_000
 
-interface Order {
+interface Order extends ConsentFlags {
   readonly back?: true
   readonly expect?: readonly string[]
+}
+
+/** Like checkMachines(), and adds the rules that the version needs. */
+export async function prepareDeploy(
+  visit: Visit,
+  project: Project,
+  order: Order,
+  io: ProcessIo,
+): Promise<string[]> {
+  await readList(visit, project)
+  const expected = await checkMachines(visit, project, order)
+  if (!order.back) await addRulesForDeploy(visit, project, order, io)
+  return expected
 }
 
 /**

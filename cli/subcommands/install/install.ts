@@ -176,6 +176,7 @@ function checkUsage(
     throw new UsageError('--as names one machine: install one at a time')
   if (flags.invitation !== undefined && !local)
     throw new UsageError('--invitation goes with --local')
+  if (flags.prune) throw new UsageError('--prune needs a project file: leave out --app')
   if (flags.root && flags.withoutRoot) throw new UsageError('choose --root or --without-root')
   if (flags.settingsOnly && flags.data) {
     throw new UsageError(

@@ -34,6 +34,7 @@ import { APPS, INSTALLATIONS, KEYS, NETWORK_KEY } from './machine/machine.ts'
 import { stateOf, unitOf, updatesUnitOf } from './machine/systemd-units.ts'
 import { buildOn, describeBuilds } from './native-step.ts'
 import { reviewPaths, reviewProjectPaths } from './path-review.ts'
+import { planProjectAdmission } from './project-admission.ts'
 import {
   checkLyreTravels,
   envFileWarnings,
@@ -112,7 +113,9 @@ export async function install(given: Setup, membership: Membership): Promise<Res
   const findings = await inspect(setup)
   const plan = await planMachine(setup, findings)
   const wanted = plan.settings
-  const admission = planAdmission(flags, membership, findings, wanted.name ?? findings.hostName)
+  const admission = setup.described
+    ? planProjectAdmission(flags, membership, findings, setup.described)
+    : planAdmission(flags, membership, findings, wanted.name ?? findings.hostName)
   const settings = { ...wanted, name: admission.name ?? wanted.name }
   const { name = findings.hostName, group } = settings
   if (names.has(name)) {

@@ -1,10 +1,10 @@
 // Decides how a machine of a project file joins the network, with the roles of its programs.
 
 import { listedDeviceOf, missingOf } from '../../../project/list-differences.ts'
-import { ownCommand } from '../../shared/flags.ts'
-import { joiningAdvice } from '../devices/project-rules.ts'
+import { joiningAdvice, recoveryCommand } from '../devices/joining.ts'
 import { type Admission, type Membership, planAdmission } from './admission.ts'
 import type { InstallFlags } from './flags.ts'
+import { commandFor } from './fleet/comparison.ts'
 import type { Findings } from './machine/installer.ts'
 import type { PublicKeys } from './machine/keys.ts'
 import type { Described } from './project-settings.ts'
@@ -16,7 +16,7 @@ export function planProjectAdmission(
   findings: Findings,
   described: Described,
 ): Admission {
-  const { machine } = described
+  const { project, machine } = described
   const { name } = machine
   const { key, devices } = membership
   const { keys } = findings
@@ -25,14 +25,14 @@ export function planProjectAdmission(
   const isOfOtherNetwork = keys.network !== undefined && !key?.format().includes(keys.network)
   if (isOfOtherNetwork && !flags.replace) {
     throw new Error(
-      `it is in another network than this computer: ${ownCommand()} install ${name} --replace takes it out of that one.\nIf the machines should stay as they are, this computer needs their keys. ${joiningAdvice(machine.ssh)}`,
+      `it is in another network than this computer: ${commandFor(project, 'install', name, '--replace')} takes it out of that one.\nIf the machines should stay as they are, this computer needs their keys. ${joiningAdvice(project, machine)}`,
     )
   }
   if (devices === undefined) {
     if (isOfOtherNetwork || keys.device === undefined)
       return planAdmission(flags, membership, findings, name)
     throw new Error(
-      `it is in a list of devices, and this computer is not: first run ${ownCommand()} devices recover with the recovery key`,
+      `it is in a list of devices, and this computer is not: first run ${recoveryCommand(project)} with the recovery key`,
     )
   }
 
@@ -52,7 +52,7 @@ function checkCard(
   isReplacing: boolean,
 ): void {
   const { name } = machine
-  const replace = `${ownCommand()} install ${name} --replace`
+  const replace = `${commandFor(project, 'install', name, '--replace')}`
   const own =
     devices.find(({ id }) => id === keys.offered) ?? devices.find(({ id }) => id === keys.device)
   if (own?.name === name) return
@@ -68,13 +68,13 @@ function checkCard(
     if (isKnown || hasMachines || keys.network !== undefined) return
     const other = project.machines.find((one) => one.name !== name) ?? machine
     throw new Error(
-      `the list of devices on this computer has no machine of this project: leave out --replace to add ${name} to it.\nIf the machines were installed from another computer, this one needs their keys. ${joiningAdvice(other.ssh)}`,
+      `the list of devices on this computer has no machine of this project: leave out --replace to add ${name} to it.\nIf the machines were installed from another computer, this one needs their keys. ${joiningAdvice(project, other)}`,
     )
   }
 
   if (own !== undefined) {
     throw new Error(
-      `it has the key of ${own.name}: check its "ssh" in the project file.\nIf you have renamed it, first run ${ownCommand()} devices set ${own.name} --rename ${name}\nIf its SD card is a copy, run ${replace}`,
+      `it has the key of ${own.name}: check its "ssh" in the project file.\nIf you have renamed it, first run ${commandFor(project, 'devices', 'set', own.name, '--rename', name)}\nIf its SD card is a copy, run ${replace}`,
     )
   }
   if (isKnown) {

@@ -14,7 +14,6 @@ import type { Project, ProjectMachine } from '../../../project/model.ts'
 import { type DeviceDescription, formatRule } from '../../../project/rights.ts'
 import { UsageError } from '../../../src/index.ts'
 import { type DeviceListing, devices } from '../../../src/libraries/devices/index.ts'
-import { ownCommand } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { ignoreTimeout } from '../devices/list-change.ts'
@@ -30,7 +29,7 @@ import {
 } from '../devices/project-rules.ts'
 import { reviewAfterChange } from '../map/unauthorized-entries.ts'
 import type { InstallFlags } from './flags.ts'
-import { typedWord } from './machine/systemd-units.ts'
+import { commandFor } from './fleet/comparison.ts'
 
 /** One run of `lyre install`. */
 export interface ListRun {
@@ -64,7 +63,7 @@ export async function prepareList(
     if (!hasChanges && changed === undefined) return listing
     const what = changed === undefined ? 'the rules' : changed.name
     throw new UsageError(
-      `this would change ${what} in the list of devices. ${ownerAdvice(listing)}`,
+      `this would change ${what} in the list of devices. ${ownerAdvice(project, listing)}`,
     )
   }
 
@@ -100,7 +99,7 @@ export async function finishList(
     const nodes = installed.flatMap((to) => movingNames(project, device, to))
     for (const role of surplus.filter((one) => !roles.includes(one))) {
       print(
-        `${device.name}: keeps the role ${role}, which its stored entries or earlier code may need: ${ownCommand()} install --prune removes it`,
+        `${device.name}: keeps the role ${role}, which its stored entries or earlier code may need: ${commandFor(project, 'install', '--prune')} removes it`,
       )
     }
     if (roles.length + nodes.length === 0) continue
@@ -163,7 +162,7 @@ function refuseForeignNames(
     const [node] = movingNames(project, device, machine)
     if (node === undefined || isProjectDevice(project, device)) continue
     throw new UsageError(
-      `the name ${node} belongs to ${device.name}, which is no machine of this project: choose another, or first run ${ownCommand()} devices set ${device.name} --node ${typedWord(node)} --remove`,
+      `the name ${node} belongs to ${device.name}, which is no machine of this project: choose another, or first run ${commandFor(project, 'devices', 'set', device.name, '--node', node, '--remove')}`,
     )
   }
 }

@@ -16,6 +16,8 @@ import type { Survey } from './node-summary.ts'
 export interface ProjectSurvey extends Survey {
   /** Only with a project file. */
   readonly machines?: readonly MachineComparison[]
+  /** Only with a project file: sentences about keys, and about missing or surplus rights. */
+  readonly rights?: readonly string[]
 }
 
 export function withMachines(

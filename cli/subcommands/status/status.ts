@@ -29,6 +29,7 @@ import { commaSeparated } from '../../shared/subcommand.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
+import { describeRights } from '../devices/project-rules.ts'
 import { findMachines } from '../install/fleet/comparison.ts'
 import { type DeviceRow, listingOf } from './device-presence.ts'
 import { findDuplicateServers, withDuplicateServers } from './duplicate-servers.ts'
@@ -131,7 +132,9 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
     const takeSurvey = (): ProjectSurvey => {
       const all = withDuplicateServers(lyre, watch.list())
       const survey = surveyOf(lyre, all, expect, optional, synced)
-      return project ? withMachines(survey, project, installations) : survey
+      if (project === undefined) return survey
+      const rights = describeRights(lyre, project, settings)
+      return { ...withMachines(survey, project, installations), rights }
     }
     while (!isFinal(takeSurvey()) && network.now < endAt) await pause(POLL_MS)
     await findDuplicateServers(lyre, { signal: visit.signal, timeoutMs: wait })
@@ -217,6 +220,7 @@ function show({ lyre, print, printJson }: Visit, survey: ProjectSurvey, project?
     cells.filter((_, index) => devices !== undefined || HEADS[index] !== 'DEVICE')
   if (lines.length > 0) print(tableOf(shown(HEADS), lines.map(shown), layout))
   if (project) for (const line of describeMachines(project, survey)) print(sanitize(line))
+  for (const line of survey.rights ?? []) print(sanitize(line))
 }
 
 function showDoubts(
@@ -246,8 +250,9 @@ function showDoubts(
 }
 
 /** The parts of a survey whose change makes --watch print a new table. Times are left out. */
-function fingerprintOf({ nodes, devices, machines }: ProjectSurvey): string {
+function fingerprintOf({ nodes, devices, machines, rights }: ProjectSurvey): string {
   return JSON.stringify([
+    rights,
     machines,
     devices?.filter(isMissing),
     nodes.map(({ name, uuid, device, state, version, problems }) => [

@@ -1,6 +1,7 @@
 // `lyre install` with a project file: connects to all machines, plans, and then changes them.
 
 import type { Project, ProjectMachine } from '../../../../project/model.ts'
+import { keyFileOf } from '../../../shared/key-advice.ts'
 import type { ProcessIo } from '../../../shared/process-io.ts'
 import { buildProject } from '../../../shared/project-build.ts'
 import { perform, type VisitHooks, visit } from '../../../shared/subcommand-runner.ts'
@@ -16,6 +17,7 @@ import { commandFor, findMachines } from './comparison.ts'
 import { Connections } from './connections.ts'
 import { findMoves, type Move, reviewMove, unseenMoveWarnings } from './moves.ts'
 import { InstallReport } from './report.ts'
+import { withRights } from './rights.ts'
 import { type Connected, checkAll, type FleetRun, installAll, setupOf } from './rollout.ts'
 import { chooseMachines, flagsToRepeat } from './usage.ts'
 
@@ -36,7 +38,7 @@ export async function installProject(
     const connections = new Connections(options, new Passwords(io))
     const run: FleetRun = {
       project,
-      flags,
+      flags: flags.local ? flags : { ...flags, key: flags.key ?? keyFileOf(flags, io) },
       io: { ...io, signal },
       names: new Set(),
       rollout: { deploys: new Map(), hasPassedProbation: false },
@@ -45,12 +47,15 @@ export async function installProject(
         flags.local ? createInstaller(project.name, io) : connections.open(ssh),
     }
 
+    let listCode = 0
     try {
       if (!flags.local) hooks.print(`connecting to ${machines.map(({ ssh }) => ssh).join(', ')}`)
       const connected = await connectAll(run, machines)
       if (flags.remove) await removeAll(run, connected)
-      else if (connected.length > 0 && (await checkAll(run, connected)))
-        await planAndInstall(run, connected, hooks)
+      else if (connected.length > 0 && (await checkAll(run, connected))) {
+        const install = () => planAndInstall(run, connected, hooks)
+        listCode = await withRights(run, { machines, connected }, hooks, install)
+      }
     } finally {
       await connections.close()
     }
@@ -65,7 +70,7 @@ export async function installProject(
     )
     if (split) hooks.warn(sanitize(split))
     hooks.print(`Send the next version with: ${commandFor(project, 'deploy')}`)
-    return 0
+    return listCode
   })
 }
 

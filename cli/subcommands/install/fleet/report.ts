@@ -43,6 +43,10 @@ export class InstallReport {
       this.print(machine, `done (${count} of ${this.#machines.length})`)
   }
 
+  hasPassed(machine: ProjectMachine): boolean {
+    return (this.#outcomes.get(machine) ?? UNTOUCHED).reason === undefined
+  }
+
   fail(machine: ProjectMachine, error: Error): void {
     if (this.#hooks.signal.aborted) return
     this.#hasFailedTrial ||= error instanceof ReinstallError

@@ -41,6 +41,8 @@ export function chooseMachines(
   }
   if (flags.invitation !== undefined)
     throw new UsageError(`the copies of an image are no machines of ${file}: add --app FOLDER`)
+  if (flags.prune && (flags.local || flags.remove))
+    throw new UsageError(`choose --prune or ${flags.local ? '--local' : '--remove'}`)
   if (flags.local && words.length !== 1)
     throw new UsageError('say which machine this is: lyre install MACHINE --local')
   for (const flag of ['replace', 'remove'] as const) {
@@ -66,6 +68,7 @@ export function flagsToRepeat(flags: InstallFlags): string[] {
   return [
     flags.replace && '--replace',
     flags.remove && '--remove',
+    flags.prune && '--prune',
     flags.settingsOnly && '--settings-only',
     flags.withoutNode && '--without-node',
     ...(flags.replaceSecret ?? []).flatMap((name) => ['--replace-secret', name]),

@@ -6,7 +6,8 @@ import { PassThrough } from 'node:stream'
 import t, { type Test } from 'tap'
 import {
   addRulesForDeploy,
-  describeList,
+  describeRights,
+  readList,
 } from '../../../../cli/subcommands/devices/project-rules.ts'
 import { planProjectAdmission } from '../../../../cli/subcommands/install/project-admission.ts'
 import { finishList, prepareList } from '../../../../cli/subcommands/install/project-list.ts'
@@ -63,8 +64,11 @@ async function house(t: Test, changes = {}, on = 'laptop') {
     list,
     said: () => lines.join('\n'),
     rules: (role: string) => list.list().roles.find(({ name }) => name === role)?.rules ?? [],
-    status: () => describeList(witness, project),
-    deploy: (flags = {}) => simulation.runUntil(addRulesForDeploy(context, project, flags, io)),
+    status: () => describeRights(witness, project, {}),
+    deploy: (flags = {}) =>
+      simulation.runUntil(
+        readList(context, project).then(() => addRulesForDeploy(context, project, flags, io)),
+      ),
     install: (flags = {}, count = 2) =>
       simulation.runUntil(install(flags, project.machines.slice(0, count))),
   }
@@ -88,7 +92,7 @@ t.test('a dashboard and a bridge get the rights of those for whom they act', asy
 for (const command of ['install', 'deploy'] as const) {
   t.test(`${command} shows new rules, and adds them only with consent`, async (t) => {
     const site = await house(t, withTab)
-    t.match(site.status(), [/^missing .*: tab may call door.open\./])
+    t.match(site.status(), [/^Missing .*: tab may call door.open\./])
     await t.rejects(site[command](), /nothing has changed.* add --yes/)
     await site.install({ dryRun: true }, 0)
     t.match(site.said(), '+ tab may call door.open')
@@ -106,7 +110,7 @@ t.test('only --prune removes rules, after all machines, and none of another proj
   await site.install()
   await t.rejects(site.install({ prune: true }), /add --yes/)
   await site.install({ prune: true, yes: true }, 1)
-  t.match(site.status(), [/^surplus .*: everyone may set \*, .* install --prune$/])
+  t.match(site.status(), [/^Surplus .*: everyone may set \*, .* install --prune/])
 
   await site.install({ prune: true, yes: true })
   t.same(site.rules('everyone'), [{ right: 'set', pattern: 'load' }])
