@@ -11,7 +11,7 @@ import { createProject, pack, ROOT, runProgram, TIMEOUT_MS, tool } from './proje
 const PACKAGES_COUNT = 7
 const PROMISE = 'seven packages'
 const ALLOWED = [
-  /^(package\.json|README\.md|CHANGELOG\.md|SECURITY\.md|LICENSE)$/,
+  /^(package\.json|lyre\.schema\.json|README\.md|CHANGELOG\.md|SECURITY\.md|LICENSE)$/,
   /^docs\/(recording\.svg|page\.png)$/,
   /^(docs\/(guide|reference)|protocol\/[a-z]+)\/[a-z0-9-]+\.md$/,
   /^docs\/(guide|reference)\/README\.md$/,
@@ -47,7 +47,13 @@ function read(path: string): string {
 t.test('the package has only files for users', async (t) => {
   const strange = packed.filter((path) => !ALLOWED.some((pattern) => pattern.test(path)))
   t.same(strange, [])
-  for (const path of ['README.md', 'CHANGELOG.md', 'LICENSE', 'docs/guide/getting-started.md']) {
+  for (const path of [
+    'README.md',
+    'CHANGELOG.md',
+    'LICENSE',
+    'lyre.schema.json',
+    'docs/guide/getting-started.md',
+  ]) {
     t.ok(packed.includes(path), path)
   }
 })

@@ -6,6 +6,7 @@ import { PassThrough } from 'node:stream'
 import type { Command, Option } from 'commander'
 import { createProgram } from '../../cli/program.ts'
 import type { Call, Subcommand } from '../../cli/shared/subcommand.ts'
+import { jsonSchema } from '../../project/format.ts'
 
 const NOTICE = 'This page is generated from the code by `npm run tables`.'
 const NETWORK = 'Network:'
@@ -21,6 +22,7 @@ export async function generatedPages(): Promise<Map<string, string>> {
   return new Map([
     ['docs/reference/flags.md', await flagsPage()],
     ['docs/reference/codes.md', codesPage()],
+    ['lyre.schema.json', `${JSON.stringify(jsonSchema(), undefined, 2)}\n`],
   ])
 }
 
