@@ -1,12 +1,13 @@
 // Finds settings that are valid alone, but do not fit the rest of the file.
 
+import { posix } from 'node:path'
 import { KEY_ONLY, OWNER } from '../protocol/devices/rights.ts'
 import { suggestName } from '../src/base/nearest-name.ts'
 import type { FileSettings } from './format.ts'
+import type { SettingPath } from './syntax.ts'
 import { parseInnerPath } from './values.ts'
 
-/** The keys that lead to a wrong value, and the message. */
-type Conflict = readonly [path: (string | number)[], message: string]
+type Conflict = readonly [path: SettingPath, message: string]
 
 const ROLE_LENGTH_MAX = 63
 const JOIN_RULE = `all listed devices may join, so only the role ${KEY_ONLY} can have that right`
@@ -27,6 +28,7 @@ export function* conflictsIn(settings: FileSettings): Generator<Conflict> {
   yield* nodeConflicts(settings)
   yield* secretConflicts(settings)
   yield* roleConflicts(settings)
+  yield* includeConflicts(settings)
   yield* mockConflicts(settings)
 }
 
@@ -108,6 +110,14 @@ function* roleConflicts({ roles }: FileSettings): Generator<Conflict> {
   for (const [role, grants] of roles ?? []) {
     if (role === OWNER) yield [['roles', role], 'owners have all rights, and no rules']
     if (role !== KEY_ONLY && grants.has('join')) yield [['roles', role, 'join'], JOIN_RULE]
+  }
+}
+
+function* includeConflicts({ app = '.', include = [] }: FileSettings): Generator<Conflict> {
+  const folder = posix.join(app, '/')
+  for (const [index, path] of include.entries()) {
+    if (!path.startsWith(folder) && !folder.startsWith(posix.join(path, '/'))) continue
+    yield [['include', index], `${path} overlaps "app": name only what lies outside of ${app}`]
   }
 }
 

@@ -130,11 +130,15 @@ const GROUP = checked((group) => {
   if (!fits(group, TEXT_BYTES_MAX)) throw new UsageError('it can have up to 255 bytes')
 })
 
+const BUILD = checked((command) => {
+  if (/ --watch( |$)/.test(command)) throw new UsageError('it has to end: leave out --watch')
+})
+
 export const FORMAT = object(
   {
     $schema: described('the path of this schema, for editors', string),
     name: described('the name of the application on the machines', plainName),
-    build: described('a command that runs before dev, sim, install and deploy', line),
+    build: described('a command that runs before dev, sim, install and deploy', BUILD),
     app: described('the folder that travels to the machines (default: that of this file)', folder),
     include: described('files and folders to copy into "app" after the build', list(path)),
     exclude: described('paths of "app" that stay behind, as in .gitignore', list(line)),

@@ -2,13 +2,12 @@
 
 import { homedir } from 'node:os'
 import { dirname, isAbsolute, relative, resolve, sep } from 'node:path'
-import { findNodeAtLocation } from 'jsonc-parser'
 import { TEXT_OPTIONS } from '../src/node/flag-options.ts'
 import { conflictsIn, defaultDestinationOf, roleOf } from './conflicts.ts'
 import { type FileSettings, FORMAT } from './format.ts'
 import type { Mock, Project, ProjectMachine, ProjectProgram, Variables } from './model.ts'
 import { DEFAULT_GROUP } from './setting-parsers.ts'
-import { Mistake, readJsonc } from './syntax.ts'
+import { mistakeAt, readJsonc } from './syntax.ts'
 import { parseInnerPath } from './values.ts'
 
 const ALWAYS_EXCLUDED = ['.git', '.env*', '.lyre']
@@ -20,8 +19,7 @@ export function readProject(file: string): Project {
     const settings = FORMAT.read(tree)
     const [conflict] = conflictsIn(settings)
     if (conflict === undefined) return modelOf(resolve(file), settings)
-    const [path, message] = conflict
-    throw new Mistake(findNodeAtLocation(tree, path) ?? tree, message)
+    throw mistakeAt(tree, ...conflict)
   })
 }
 

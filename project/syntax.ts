@@ -22,6 +22,18 @@ export class Mistake extends Error {
   }
 }
 
+/** The keys that lead to a value. A number is a position in an array or in an object. */
+export type SettingPath = readonly (string | number)[]
+
+/** A mistake in a value. If the file lacks the value, the nearest one around it is blamed. */
+export function mistakeAt(node: Node, [key, ...rest]: SettingPath, message: string): Mistake {
+  const child = node.children?.find(
+    ({ children }, index) => key === index || (key !== undefined && key === children?.[0]?.value),
+  )
+  const value = node.type === 'object' ? child?.children?.[1] : child
+  return value === undefined ? new Mistake(node, message) : mistakeAt(value, rest, message)
+}
+
 const SYNTAX_ERRORS: ReadonlyMap<string, string> = new Map([
   ['InvalidSymbol', 'names and strings need straight double quotes, and comments begin with //'],
   ['InvalidNumberFormat', 'this is no number: put it in double quotes'],

@@ -2,9 +2,10 @@
 
 import { posix } from 'node:path'
 import { parseEndpoint as splitEndpoint } from '../protocol/base/endpoints.ts'
-import { RIGHTS } from '../protocol/devices/rights.ts'
+import { KEY_ONLY, RIGHTS } from '../protocol/devices/rights.ts'
 import { suggestName } from '../src/base/nearest-name.ts'
 import { UsageError } from '../src/errors.ts'
+import { checkRule, checkWrites } from '../src/node/devices/list-editor.ts'
 import { parseEndpoint } from '../src/node/flag-options.ts'
 import { looksLikeKey } from '../src/node/security/key-text.ts'
 import type { Grants, Variables } from './model.ts'
@@ -68,7 +69,13 @@ export const variableName: Shape<string> = parsed(
 export const variables: Shape<Variables> = map(variableName, parsed(string, parseLine))
 
 const PATTERNS = RIGHTS.map((right) => {
-  return [right, list(line)] as const
+  const pattern = parsed(line, (text) => {
+    // This role can have each right, so only the pattern is checked here.
+    const rule = checkRule(KEY_ONLY, right, text)
+    checkWrites([rule])
+    return rule.pattern
+  })
+  return [right, list(pattern)] as const
 })
 
 export const grants: Shape<Grants> = parsed(

@@ -3,7 +3,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { delimiter, dirname, join } from 'node:path'
-import { checkApp, copyIncluded } from '../../project/app-folder.ts'
 import type { Project } from '../../project/model.ts'
 import type { ProcessIo } from './process-io.ts'
 import { startGuard } from './processes/orphan-guard.ts'
@@ -18,6 +17,8 @@ type BuildIo = Pick<ProcessIo, 'errors' | 'variables' | 'signal' | 'file'>
  * @throws Error if the build fails; UsageError if a file is missing; the signal's reason.
  */
 export async function buildProject(project: Project, io: BuildIo): Promise<void> {
+  // It imports the parser, which a command without a project does not need.
+  const { checkApp, copyIncluded } = await import('../../project/app-folder.ts')
   if (project.build !== undefined) await runBuild(project.build, project.root, io)
   copyIncluded(project)
   checkApp(project)

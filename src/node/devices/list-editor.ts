@@ -292,7 +292,8 @@ function checkRules(role: string, rights: Some<Right>, patterns: Some<string>): 
   )
 }
 
-function checkRule(role: string, right: Right, pattern: string): Rule {
+/** @throws UsageError unless the role can have this rule. */
+export function checkRule(role: string, right: Right, pattern: string): Rule {
   if (checkWord('a role', role) === OWNER)
     throw new UsageError('owners have all rights, and no rules')
   if (!RIGHTS.includes(right)) {
@@ -322,7 +323,8 @@ function checkRule(role: string, right: Right, pattern: string): Rule {
   return { right, pattern }
 }
 
-function checkWrites(rules: readonly Rule[]): void {
+/** @throws UsageError if a rule for writes names only a map. */
+export function checkWrites(rules: readonly Rule[]): void {
   const map = rules.find(({ right, pattern }) => right === 'write' && !/[/*]/.test(pattern))
   if (map === undefined) return
   throw new UsageError(

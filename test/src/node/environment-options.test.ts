@@ -34,12 +34,19 @@ t.test('the variable of each flag for the network means what it does in the comm
     withNetwork(withName(verb))
     verb.complete()
     const names = verb.options.map((flag) => verb.variableFor(flag))
-    t.same(names.sort(), [...Object.keys(ALL), 'LYRE_OPEN'].sort())
+    t.same(names.sort(), [...Object.keys(ALL), 'LYRE_OPEN', 'LYRE_PROJECT', 'LYRE_DEV'].sort())
     return nodeOptions(verb.opts())
   }
   for (const variables of [ALL, { ...ALL, LYRE_IPV6: '0', LYRE_MAILBOX_PORT: 'udp://a:53' }]) {
     t.strictSame(withVariables({}, variables, noKey), optionsOf(variables))
   }
+})
+
+t.test('LYRE_DEFAULT_NAME names only a node that has no other name', async (t) => {
+  const variables = { LYRE_DEFAULT_NAME: 'pi/pump' }
+  t.equal(withVariables({}, variables, noKey).name, 'pi/pump')
+  t.equal(withVariables({ name: 'own' }, variables, noKey).name, 'own')
+  t.equal(withVariables({}, { ...variables, LYRE_NAME: 'set' }, noKey).name, 'set')
 })
 
 t.test('variables replace options, unless they are empty or describe a container', async (t) => {
