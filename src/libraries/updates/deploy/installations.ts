@@ -1,7 +1,6 @@
 // Collects what the installed machines of a group announce about one application.
 // Spec: facts.md.
 
-import { FLEET_SUBSCRIPTION } from '../../../../protocol/files/fleet.ts'
 import { asksForPackages } from '../../../../protocol/files/machine-status.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import {
@@ -36,9 +35,9 @@ export async function searchInstallations(
 ): Promise<Found<Installation>> {
   checkGroup(group)
   lyre.join(group)
-  const unsubscribe = lyre.want(FLEET_SUBSCRIPTION)
+  const unsubscribe = lyre.want(['lyre/files/installation-*', 'lyre/files/packages-*'])
   try {
-    const found = await lyre.findValues(FLEET_SUBSCRIPTION, options)
+    const found = await lyre.findValues('lyre/files/packages-*', options)
     const announced = installationsOf(lyre, group, name)
     const earlier = found.items
       .filter(({ key, value }) => asksForPackages(key, value, { group, name }))
