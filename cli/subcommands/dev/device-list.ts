@@ -58,16 +58,20 @@ async function updateRules(project: Project, list: Devices): Promise<void> {
 async function updateMachines(project: Project, list: Devices, signal: AbortSignal): Promise<void> {
   const listed = list.list().devices.map(({ name }) => name)
   for (const name of listed.filter((one) => one !== DEV_OWNER)) {
+    // A machine that has left the file keeps its roles, so that its entries in maps stay valid.
     const machine = project.machines.find((one) => one.name === name)
-    await savedHere(list.set(name, machine ? deviceOf(machine) : { roles: [], nodes: [] }, NO_WAIT))
+    await savedHere(list.set(name, machine ? deviceOf(machine) : { nodes: [] }, NO_WAIT))
   }
 
+  // Pairing has its own port, because the dashboard would report its nodes as unencrypted.
+  const { networkKey, ...network } = devNetworkOf(project)
+  const place = { ...network, beaconPort: network.beaconPort + 1 }
   for (const machine of project.machines) {
-    const { networkKey: saveTo, ...place } = devNetworkOf(project, machine.name)
+    const saveTo = devNetworkOf(project, machine.name).networkKey
     const isListed = listed.includes(machine.name)
     if (isListed && existsSync(saveTo)) continue
     const terms = { ...deviceOf(machine), as: machine.name, replace: isListed }
-    const pairing = await openPairing({ ...devNetworkOf(project), ...terms, signal })
+    const pairing = await openPairing({ ...place, ...terms, networkKey, signal })
     try {
       const joined = pairWith(pairing.code, { ...place, from: pairing.name, saveTo, signal })
       await Promise.all([pairing.done, joined])

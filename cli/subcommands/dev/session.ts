@@ -40,8 +40,10 @@ export class DevSession {
   readonly #colours = new Colours(colourDepth())
   /** The last valid version of the file. */
   #project: Project
-  /** The version of the file that runs, and the notes that were printed for it. */
-  #running: { readonly project: Project; readonly notes: readonly string[] } | undefined
+  /** The version of the file that the list of devices follows. */
+  #listed: Project | undefined
+  /** The notes of the last start. Undefined before the first one. */
+  #notes: readonly string[] | undefined
   #isRestartWanted = false
 
   constructor(project: Project, settings: SessionSettings, io: ProcessIo, hooks: VisitHooks) {
@@ -106,16 +108,21 @@ export class DevSession {
 
   async #restart(): Promise<void> {
     const project = this.#project
-    const before = this.#running
+    const before = this.#notes
     try {
       const { launches, notes } = prepareLaunches(project, this.#settings.with ?? [], this.#io)
-      if (!isDeepStrictEqual(project, before?.project))
+      if (!isDeepStrictEqual(project, this.#listed)) {
+        // The old programs would complain about the new rules.
+        await this.#supervisor.replace([])
+        this.#listed = undefined
         await updateDeviceList(project, this.#hooks.signal)
+        this.#listed = project
+      }
       await this.#dashboard.serve(project)
       await this.#supervisor.replace(launches)
-      this.#running = { project, notes }
+      this.#notes = notes
 
-      for (const note of notes) if (!before?.notes.includes(note)) this.#print(note)
+      for (const note of notes) if (!before?.includes(note)) this.#print(note)
       this.#print(`${project.name} has ${before ? 'restarted' : 'started'}`)
       if (before === undefined) this.#print(TYPING_HELP)
     } catch (error) {
@@ -146,9 +153,8 @@ export class DevSession {
   #report(error: unknown): void {
     this.#hooks.signal.throwIfAborted()
     for (const line of hideSecrets((error as Error).message).split('\n')) this.#print(line)
-    this.#print(
-      `${this.#running ? 'the programs keep running' : 'nothing runs'} until you fix that`,
-    )
+    const isRunning = this.#supervisor.names.length > 0
+    this.#print(isRunning ? 'the programs keep running as they were' : 'waiting for a change')
   }
 
   #formatPaths(paths: readonly string[]): string {
