@@ -1,10 +1,9 @@
 // One run of `lyre dev`: builds and starts the project, and again after each edit.
 
-import { createHash } from 'node:crypto'
 import { relative } from 'node:path'
 import { createInterface } from 'node:readline'
-import { isDeepStrictEqual, stripVTControlCharacters } from 'node:util'
-import { nodeNameOf, type Project } from '../../../project/model.ts'
+import { isDeepStrictEqual } from 'node:util'
+import type { Project } from '../../../project/model.ts'
 import { readProject } from '../../../project/read.ts'
 import { hideSecrets } from '../../../src/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
@@ -16,6 +15,7 @@ import { Dashboard } from './dashboard.ts'
 import { updateDeviceList } from './device-list.ts'
 import { startProcess } from './guarded-process.ts'
 import { prepareLaunches } from './launches.ts'
+import { formatLine } from './output-lines.ts'
 import { SourceChanges } from './source-changes.ts'
 import { type Sources, scanSources } from './source-files.ts'
 import { Supervisor } from './supervisor.ts'
@@ -162,12 +162,7 @@ export class DevSession {
     return shown.join(', ') + (paths.length > 3 ? ` and ${paths.length - 3} more` : '')
   }
 
-  #print(line: string, name = 'lyre dev'): void {
-    const widths = this.#project.machines.flatMap((machine) =>
-      machine.programs.map((program) => nodeNameOf(machine, program).length),
-    )
-    const id = createHash('sha256').update(name).digest('hex')
-    const prefix = this.#colours.paint(id, `${name.padEnd(Math.max(8, ...widths))} |`)
-    this.#hooks.output.write(`${prefix} ${stripVTControlCharacters(line)}\n`)
+  #print(line: string, name?: string): void {
+    this.#hooks.output.write(formatLine(this.#project, this.#colours, line, name))
   }
 }

@@ -39,6 +39,7 @@ import { describeMachines, type ProjectSurvey, withMachines } from './project-su
 
 /** The flags of `lyre status`. */
 interface StatusSettings extends NodeSettings, WaitSettings {
+  readonly dev?: true
   readonly expect?: readonly string[]
   /** Devices and roles that may be missing. */
   readonly optional?: readonly string[]
@@ -110,7 +111,8 @@ Examples:
 }
 
 function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
-  const project = projectOf(settings, io)
+  // The machines of `lyre dev` have no installation to compare with the file.
+  const project = settings.dev ? undefined : projectOf(settings, io)
   return visit(settings, io, async (visit) => {
     const { lyre, network, pause } = visit
     const { expect = [], optional = [], wait, searchMs: timeoutMs } = settings
