@@ -2,7 +2,7 @@
 
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import ignore from 'ignore'
+import { ExcludedPaths } from '../../../src/libraries/updates/excluded-paths.ts'
 
 export interface InstalledApp {
   /** Its real path. */
@@ -19,8 +19,8 @@ export function shippedPathOf({ folder, exclude }: InstalledApp, path: string): 
 
   const real = join(folder, path)
   try {
-    const name = path.slice(1) + (statSync(real).isDirectory() ? '/' : '')
-    return ignore({ ignoreCase: false }).add(exclude).ignores(name) ? undefined : real
+    const isFolder = statSync(real).isDirectory()
+    return new ExcludedPaths(exclude).hasShipped(`app${path}`, isFolder) ? undefined : real
   } catch {
     return undefined
   }
