@@ -2,6 +2,7 @@
 
 import { basename, relative } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
+import { parseTimeoutMs } from '../../project/setting-parsers.ts'
 import type { LyreOptions } from '../../src/index.ts'
 import {
   formatDuration,
@@ -16,7 +17,7 @@ import { type KeySettings, withKey } from './key-flags.ts'
 import type { HttpAddress, MetricsSettings } from './metrics-server.ts'
 import { createFlag, NodeFlag, repeated, SharedFlag } from './subcommand.ts'
 
-export { formatDuration, parseDuration }
+export { formatDuration, parseDuration, parseTimeoutMs }
 
 /** The settings of a node, from command-line flags and environment variables. */
 export interface NodeSettings extends TextSettings, KeySettings, MetricsSettings {
@@ -155,15 +156,6 @@ function shared<Value>(
 
 /** The parser of a flag that takes any text, and can be given several times. */
 export const listed = repeated(String)
-
-/** Parses a timeout. The upper limit is that of JavaScript timers. */
-export function parseTimeoutMs(text: string): number {
-  const ms = parseDuration(text)
-  if (ms <= TIMEOUT_MAX_MS) return ms
-  throw new InvalidArgumentError('The longest time is 24 days: 576h.')
-}
-
-const TIMEOUT_MAX_MS = 24 * 24 * 3_600_000
 
 /** Parses the name of a group or a node. */
 export function parseText(text: string): string {

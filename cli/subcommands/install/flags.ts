@@ -2,6 +2,11 @@
 
 import type { Command } from 'commander'
 import {
+  parseCapability,
+  parseMemoryMax,
+  parseRestartBlocked,
+} from '../../../project/setting-parsers.ts'
+import {
   listed,
   type NodeSettings,
   parsePath,
@@ -14,8 +19,6 @@ import { commaSeparated, repeated, type Subcommand, withChoice } from '../../sha
 import { type DescriptionSettings, withDescription } from '../devices/flags.ts'
 import { YES_HELP } from '../devices/project-rules.ts'
 import { type DecisionSettings, withDecision } from '../map/unauthorized-entries.ts'
-import { parseCapability } from './capabilities.ts'
-import { parseMemoryMax, parseRestartBlocked } from './health/limits.ts'
 import {
   DEFAULT_GROUP,
   type Program,

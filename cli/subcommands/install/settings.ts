@@ -1,8 +1,18 @@
 // The saved settings of an installation, and how the flags of a later run are merged into them.
 
 import { sep } from 'node:path'
+import {
+  DEFAULT_GROUP,
+  PLAIN_NAME,
+  PLAIN_NAME_RULE,
+  parseLine,
+  RESERVED_VARIABLES,
+  splitWords,
+} from '../../../project/setting-parsers.ts'
 import { UsageError } from '../../../src/index.ts'
 import type { InstallationFacts } from '../../../src/libraries/files/index.ts'
+
+export { DEFAULT_GROUP, PLAIN_NAME, PLAIN_NAME_RULE, parseLine, splitWords }
 
 /** One service of an application. */
 export interface Program {
@@ -57,12 +67,6 @@ export type Variable = readonly [name: string, value: string]
 export type Changes = { readonly [Key in keyof Settings]?: Settings[Key] | undefined }
 
 export const TOKEN_VARIABLE = 'LYRE_WEB_TOKEN'
-export const DEFAULT_GROUP = 'FLEET'
-/** Matches names that need no escaping in a path, a shell or a unit name. */
-export const PLAIN_NAME = /^[A-Za-z\d][\w.-]{0,62}$/
-export const PLAIN_NAME_RULE = 'up to 63 letters, digits and _.-, with a letter or digit first'
-/** Variables that users must not set: the units define them, and other values could unseal the network or make two nodes share a folder. */
-const RESERVED = ['LYRE_KEY_FILE', 'LYRE_DEVICE_KEY', 'LYRE_OPEN', 'LYRE_STATE']
 
 /** Merges layers of settings. Later layers win, and variables are merged by name. */
 export function merge(...layers: readonly Changes[]): Settings {
@@ -151,17 +155,6 @@ export function parseCommand(text: string): string[] {
 export function parseVariable(text: string): Variable {
   const [, name, value = ''] = /^([A-Za-z_]\w*)=(.*)$/.exec(parseLine(text)) ?? []
   if (name === undefined) throw new UsageError('It has to be NAME=VALUE, or NAME= to remove one.')
-  if (RESERVED.includes(name)) throw new UsageError(`lyre install sets ${name} itself.`)
+  if (RESERVED_VARIABLES.includes(name)) throw new UsageError(`lyre install sets ${name} itself.`)
   return [name, value]
-}
-
-/** Rejects control characters, because a line break would start another setting in a unit file. @throws UsageError */
-export function parseLine(text: string): string {
-  if (!/\p{Cc}/u.test(text)) return text
-  throw new UsageError('It must not have line breaks or other control characters.')
-}
-
-export function splitWords(text: string): string[] {
-  const words = text.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? []
-  return words.map((word) => word.replaceAll(/"([^"]*)"|'([^']*)'/g, '$1$2'))
 }

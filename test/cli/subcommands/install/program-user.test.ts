@@ -1,7 +1,7 @@
 import t from 'tap'
-import { parseCapability } from '../../../../cli/subcommands/install/capabilities.ts'
 import { privilegeLines } from '../../../../cli/subcommands/install/machine/program-user.ts'
 import { type Changes, merge } from '../../../../cli/subcommands/install/settings.ts'
+import { parseCapability } from '../../../../project/setting-parsers.ts'
 
 const linesOf = (...layers: Changes[]): string =>
   privilegeLines('my.app', merge(...layers), ['sudo', 'input', 'bluetooth']).join('\n')
