@@ -6,6 +6,7 @@ import type { ProcessIo } from '../../../shared/process-io.ts'
 import { buildProject } from '../../../shared/project-build.ts'
 import { perform, type VisitHooks, visit } from '../../../shared/subcommand-runner.ts'
 import { sanitize } from '../../../terminal/control-characters.ts'
+import { hasKey } from '../../devices/joining.ts'
 import { networkFlags, readMembership } from '../admission.ts'
 import { packLyre } from '../bootstrap.ts'
 import type { InstallFlags } from '../flags.ts'
@@ -53,7 +54,9 @@ export async function installProject(
       const connected = await connectAll(run, machines)
       if (flags.remove) await removeAll(run, connected)
       else if (connected.length > 0 && (await checkAll(run, connected))) {
-        const install = () => planAndInstall(run, connected, hooks)
+        const moves = await planMoves(run, connected, hooks)
+        const install = async (): Promise<void> =>
+          await installAll(run, connected, moves, await readMembership(run.flags, run.io))
         listCode = await withRights(run, { machines, connected }, hooks, install)
       }
     } finally {
@@ -107,16 +110,6 @@ async function removeAll(run: FleetRun, connected: readonly Connected[]): Promis
   }
 }
 
-async function planAndInstall(
-  run: FleetRun,
-  connected: readonly Connected[],
-  hooks: VisitHooks,
-): Promise<void> {
-  const membership = await readMembership(run.flags, run.io)
-  const moves = await planMoves(run, connected, hooks)
-  await installAll(run, connected, moves, membership)
-}
-
 async function planMoves(
   { project, flags, io }: FleetRun,
   connected: readonly Connected[],
@@ -128,7 +121,7 @@ async function planMoves(
       machine,
       programs.map(({ name }) => name),
     )
-  if (flags.key !== undefined && connected.some(({ findings }) => findings.isBooted)) {
+  if (hasKey(flags) && connected.some(({ findings }) => findings.isBooted)) {
     await visit({ ...networkFlags(flags), isObserver: true }, io, async (visitor) => {
       await visitor.lyre.start({ signal: visitor.signal })
       for (const { peer, services } of await findMachines(visitor, project))

@@ -50,15 +50,14 @@ export async function checkAll(run: FleetRun, connected: readonly Connected[]): 
   return isSound
 }
 
-/** The outcome of each machine goes to the report. @returns the machines that have passed. */
+/** The outcome of each machine goes to the report. */
 export async function installAll(
   run: FleetRun,
   connected: readonly Connected[],
   moves: readonly Move[],
   membership: Membership,
-): Promise<ProjectMachine[]> {
+): Promise<void> {
   const { report, io } = run
-  const passed: ProjectMachine[] = []
   const jobs = connected.map((one) => ({
     ...one,
     isRunning: one.findings.isRunning,
@@ -66,7 +65,7 @@ export async function installAll(
   }))
   const oldCopyOf = (move: Move): OldCopy[] =>
     connected
-      .filter(({ machine }) => machine.name === move.from && !passed.includes(machine))
+      .filter(({ machine }) => machine.name === move.from && !report.hasPassed(machine))
       .map(({ target }) => ({ ...move, source: target }))
 
   await runInBatches(jobs, async (job, isRetry) => {
@@ -87,7 +86,6 @@ export async function installAll(
         throw error
       })
       report.pass(machine, result)
-      passed.push(machine)
       return 'passed'
     } catch (error) {
       report.fail(machine, error as Error)
@@ -99,5 +97,4 @@ export async function installAll(
       if (run.flags.local) await job.target.close()
     }
   })
-  return passed
 }

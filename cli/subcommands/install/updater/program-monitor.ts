@@ -106,8 +106,18 @@ class ProgramMonitor {
     const seen = run.observe()
     this.memoryBytes = seen?.memoryBytes ?? 0
     const reports = seen === undefined ? [] : await this.#judge(run, seen, isLargest)
+    if (!isOnTrial && (run.isStopped || run.hasCrashed)) reports.push(...this.#reportMissing())
     const events = [this.#crash, this.#restart]
     return [...reports, ...events.flatMap((one) => (one && now < one.endsAt ? [one.report] : []))]
+  }
+
+  /** The project file says that its programs run, so even a stop on purpose is a problem. */
+  #reportMissing(): Report[] {
+    const { app, settings } = this.#installed
+    const program = settings.programs.find((one) => unitOf(app, one) === this.#unit)
+    if (program?.kind === undefined) return []
+    const text = `the program ${program.name} does not run: see why with lyre output, or start it with lyre restart`
+    return [['monitor-failed', text, { subject: program.name }]]
   }
 
   /** Finds the next run if the last one has ended. A stop on purpose is no fault. */

@@ -42,6 +42,15 @@ t.test('a program that crashes is a problem, and a stopped one is none', NEEDS_P
   t.equal(await after(6), '')
 })
 
+t.test('a stopped program of a project file is a problem', NEEDS_PROC, async (t) => {
+  const pi = createPi(t, {}, { programs: [{ name: 'fan', kind: 'run', wasUnnamed: true }] })
+  const after = watch(pi)
+  t.equal(await after(2), '')
+  pi.isStopped = true
+  t.match(await after(6), 'the program fan does not run')
+  t.equal(await watch(pi, true)(2), '', 'except in the trial of a deploy')
+})
+
 t.test('a slow crash loop is a lasting problem, unlike restarts', NEEDS_PROC, async (t) => {
   const afterThreeRuns = async (behaviour, isOnTrial = false) => {
     const pi = createPi(t, behaviour)
