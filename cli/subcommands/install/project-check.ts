@@ -97,7 +97,7 @@ export function secondCopyWarnings(
   ]
 }
 
-/** @throws Error if the project's folder was installed with --app, and so has another name there. */
+/** @throws Error if the project's folder was installed with --app, under another name. */
 export function refuseSecondCopy(
   { app, folder }: Pick<Project, 'app' | 'folder'>,
   packagesByApp: Findings['packagesByApp'],
