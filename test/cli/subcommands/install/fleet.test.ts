@@ -1,0 +1,165 @@
+/** How `lyre install` orders the machines of a project, connects to them, and moves programs. */
+
+import { readFileSync, writeFileSync } from 'node:fs'
+import { setImmediate as turn } from 'node:timers/promises'
+import t from 'tap'
+import { runInBatches } from '../../../../cli/subcommands/install/fleet/batches.ts'
+import { Connections } from '../../../../cli/subcommands/install/fleet/connections.ts'
+import { Handover } from '../../../../cli/subcommands/install/fleet/handover.ts'
+import {
+  findMoves,
+  reviewMove,
+  unseenMoveWarnings,
+} from '../../../../cli/subcommands/install/fleet/moves.ts'
+import { chooseMachines } from '../../../../cli/subcommands/install/fleet/usage.ts'
+import { targetsIn } from '../../../../cli/subcommands/programs/targets.ts'
+import { readProject } from '../../../../project/read.ts'
+import { newFolder } from '../../../support/folders.ts'
+import { IS_WINDOWS } from '../../../support/platform.ts'
+
+const file = `${newFolder(t)}/lyre.jsonc`
+writeFileSync(
+  file,
+  JSON.stringify({
+    name: 'farm',
+    app: '.',
+    programs: {
+      fan: { run: 'fan.js' },
+      pump: { run: 'pump.js', nodes: ['pump'], may: { serve: ['pump'] } },
+    },
+    machines: { a: { programs: ['fan'] }, b: { programs: ['fan', 'pump'] } },
+  }),
+)
+const project = readProject(file)
+const [plain, server] = project.machines
+
+/** @returns the index of each job that has begun, with a `+` for each that ran beside it. */
+async function schedule(jobs: object[]): Promise<string> {
+  const begun: string[] = []
+  let activeCount = 0
+  await runInBatches(
+    jobs.map((job, index) => ({
+      machine: plain,
+      isRunning: false,
+      moves: [],
+      verdicts: [],
+      index,
+      ...job,
+    })),
+    async ({ index, verdicts }) => {
+      begun.push(index + '+'.repeat(activeCount++))
+      await turn()
+      activeCount--
+      return verdicts.shift() ?? 'passed'
+    },
+  )
+  return begun.join(' ')
+}
+
+t.test('five machines are installed at a time after one has passed', async (t) => {
+  t.equal(
+    await schedule([{ verdicts: ['failed'] }, ...Array(7).fill({})]),
+    '0 1 2 3+ 4++ 5+++ 6++++ 7++++',
+  )
+})
+
+t.test('a bad version reaches only one machine whose programs run', async (t) => {
+  t.equal(
+    await schedule([{}, { isRunning: true, verdicts: ['harmful'] }, { isRunning: true }]),
+    '0 1',
+  )
+})
+
+t.test('moved programs and services come first', async (t) => {
+  t.equal(await schedule([{}, { machine: server }, { moves: [{}] }]), '2 1 0+')
+})
+
+t.test('a new machine is tried again as long as others pass after it', async (t) => {
+  const failing = (count: number) => ({ verdicts: Array(count).fill('unhealthy') })
+  t.equal(await schedule([failing(2), failing(1), {}]), '0 1 2 0 1 0')
+  t.equal(await schedule([failing(9), failing(9)]), '0 1')
+})
+
+t.test('machines are chosen by name or destination, and settings stay in the file', async (t) => {
+  t.same(chooseMachines(project, {}, ['b.local', 'a', 'b']), [server, plain])
+  t.throws(() => chooseMachines(project, {}, ['c']), /no machine c. It has a, b/)
+  t.throws(() => chooseMachines(project, { replace: true }, []), /needs named machines/)
+  t.throws(() => chooseMachines(project, { memoryMax: 0 }, []), /--memory-max, and set "memoryMax"/)
+})
+
+t.test('output and restart find a program by the file', async (t) => {
+  t.same(targetsIn(project, []), ['a/farm', 'b/farm'])
+  t.same(targetsIn(project, ['pump', 'a']), ['b/farm@pump', 'a'])
+})
+
+t.test('a reserved name moves only if its old copy can stop, or is gone', async (t) => {
+  const moves = findMoves(project, [server], new Map([['a', ['fan', 'pump']]]))
+  t.same(moves, [{ program: server.programs[1], from: 'a', to: 'b' }])
+  t.match(reviewMove(project, moves[0], ['a', 'b']), /without its state/)
+  t.throws(() => reviewMove(project, moves[0], ['b']), /a still runs pump.* install a b/)
+  t.throws(() => reviewMove(project, { ...moves[0], from: 'c' }, ['b']), /--app farm --remove/)
+
+  const alone = new Map([['b', ['fan']]])
+  t.same(findMoves(project, [server], alone), [])
+  t.match(unseenMoveWarnings(project, [server], alone), [/^pump is new on b. If it comes from a,/])
+})
+
+t.test('after a failed move, the old copy starts only if the new one is gone', async (t) => {
+  const verbsIf = async (look: () => Promise<unknown>): Promise<string[]> => {
+    const verbs: string[] = []
+    const source = { control: async (verb: string) => void verbs.push(verb) }
+    const handover = new Handover({ target: { look } as never, print() {}, warn() {} }, [
+      { program: server.programs[1], from: 'a', to: 'b', source },
+    ])
+    await handover.stopOldCopies()
+    await handover.undo()
+    return verbs
+  }
+  t.same(await verbsIf(async () => ({ settings: plain })), ['stop', 'start'])
+  t.same(await verbsIf(async () => ({ settings: server })), ['stop'])
+  t.same(await verbsIf(() => Promise.reject(new Error('the connection has ended'))), ['stop'])
+})
+
+const NEEDS_SH = { skip: IS_WINDOWS && 'Windows has no sh' }
+const SSH = `#!/bin/sh
+fail() { printf '%s\\r\\n' "$@" >&2; exit 255; }
+case "$*" in
+  *Batch*' off sh') fail 'ssh: connect to host off port 22: No route to host' ;;
+  *Batch*' new sh') fail '@ WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED! @' \\
+    'Offending ED25519 key in /known:1' 'Host key for [pi]:22 has changed and you have' ;;
+  *Batch*) fail 'Permission denied (publickey,password).' ;;
+esac
+shift $(($# - 2))
+echo "ssh $1" >> "$PROMPTS"
+echo 'lyre-install password' >&2
+while read -r line; do [ "$line" != secret ] || printf 'lyre-install {}\\nlyre-install {}\\n'; done
+`
+
+t.test('prompts come in order, and a changed host key gets its remedy', NEEDS_SH, async (t) => {
+  const folder = newFolder(t)
+  const variables = { PATH: folder, PROMPTS: `${folder}/prompts` }
+  writeFileSync(`${folder}/ssh`, SSH, { mode: 0o755 })
+  const ask = async (host: string): Promise<string> => {
+    writeFileSync(variables.PROMPTS, `sudo ${host}\n`, { flag: 'a' })
+    return 'secret'
+  }
+  const options = {
+    app: 'farm',
+    pack: new Uint8Array(),
+    variables,
+    signal: new AbortController().signal,
+  }
+  const connections = new Connections(options, { ask, close() {} } as never)
+  const results = await Promise.allSettled(
+    ['off', 'a', 'new', 'b'].map((host) => connections.open(host)),
+  )
+  await connections.close()
+
+  t.equal(readFileSync(variables.PROMPTS, 'utf8'), 'ssh a\nsudo a\nssh b\nsudo b\n')
+  t.match(results, [
+    { reason: { kind: 'unreachable' } },
+    { status: 'fulfilled' },
+    { reason: { message: "ssh-keygen -f /known -R '[pi]:22'" } },
+    { status: 'fulfilled' },
+  ])
+})
