@@ -314,7 +314,9 @@ export class Installer {
 
   /** Runs `act` under a lock. The lock is an abstract socket, which disappears with its process, so a power cut leaves no stale lock. */
   async #locked<Result>(act: () => Promise<Result>): Promise<Result> {
-    const name = createHash('sha256').update(this.#machine.at(this.#installFolder)).digest('hex')
+    // Containers and chroots can share these sockets, although each has its own files.
+    const { dev, ino } = lstatSync(this.#machine.at('/'))
+    const name = createHash('sha256').update(`${dev} ${ino} ${this.#app}`).digest('hex')
     const lock = createServer().listen(`\0lyre-install-${name}`)
     await once(lock, 'listening').catch(() => {
       throw new Error(
