@@ -61,7 +61,7 @@ const READ_ERRORS: ReadonlyMap<unknown, string> = new Map([
 export function readJsonc<Result>(file: string, interpret: (tree: Node) => Result): Result {
   const nearby = relative('.', file)
   const name = nearby !== '' && nearby.length < file.length ? nearby : file
-  const text = readText(file, name)
+  const text = withPlainSpaces(readText(file, name))
   const errorAt = (offset: number, message: string): UsageError => {
     const lines = text.slice(0, offset).split(/\r\n?|\n/)
     return new UsageError(`${name}:${lines.length}:${(lines.at(-1) ?? '').length + 1}: ${message}`)
@@ -100,6 +100,12 @@ function readText(file: string, name: string): string {
     const { code, message } = error as NodeJS.ErrnoException
     throw new UsageError(`${name} ${READ_ERRORS.get(code) ?? `cannot be read: ${message}`}`)
   }
+}
+
+/** Text pasted from a web page has no-break spaces. Strings and comments keep theirs. */
+function withPlainSpaces(text: string): string {
+  const tokens = /"(?:\\.|[^"\\\n])*"|\/\/.*|\/\*[\s\S]*?\*\/|\u00a0/g
+  return text.replaceAll(tokens, (token) => (token === '\u00a0' ? ' ' : token))
 }
 
 /** PowerShell writes UTF-16. */

@@ -65,6 +65,11 @@ t.test('comments, trailing commas and the encodings of Windows change nothing', 
   t.throws(() => read(root, Buffer.from(plain, 'latin1')), /save it as UTF-8/)
 })
 
+t.test('no-break spaces count as spaces, except in a string', async (t) => {
+  const text = textOf({ env: { BED: 'a b' } }).replaceAll(' ', '\u00a0')
+  t.equal(read(t.testdir(), text).machines[0].env.get('BED'), 'a\u00a0b')
+})
+
 t.test('wrong syntax is refused with its line and column', async (t) => {
   const root = t.testdir()
   for (const [text, message] of [
