@@ -37,8 +37,8 @@ export function declare(subcommand: Subcommand): void {
   subcommand.addHelpText(
     'after',
     `
-Each machine needs Linux with systemd, Node.js, and ssh as root or with sudo. Run
-it again to change settings, to upgrade Lyre, or to finish after a power cut.
+Each machine needs Linux with systemd, Node.js, and ssh as root or with sudo.
+Run it again to change settings, to upgrade Lyre or to finish after a power cut.
 
 Without --app, it builds the project of lyre.jsonc, and installs its machines
 or the named ones. With --app, the settings are flags that a machine remembers.
