@@ -1,0 +1,59 @@
+/** The offer of `lyre install` to create a list of devices. */
+
+import { existsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
+import t, { type Test } from 'tap'
+import { offerList } from '../../../../cli/subcommands/install/fleet/first-keys.ts'
+import { readProject } from '../../../../project/read.ts'
+import { createLyre } from '../../../../src/index.ts'
+import { devices } from '../../../../src/libraries/devices/index.ts'
+import { newFolder } from '../../../support/folders.ts'
+
+/** Installs the new machine `a`, while `b` has `keys`. A person types `answer`. */
+function offer(t: Test, { answer = 'y', flags = {}, keys = {}, roles = {} }) {
+  const folder = newFolder(t)
+  const file = join(folder, 'lyre.jsonc')
+  const key = join(folder, 'network.key')
+  const programs = { door: { run: 'door.js' } }
+  const machines = { a: { programs: ['door'] }, b: { programs: ['door'] } }
+  writeFileSync(file, JSON.stringify({ name: 'house', programs, machines, roles }))
+  const project = readProject(file)
+
+  const { signal } = new AbortController()
+  const input = Object.assign(new PassThrough(), { isTTY: true })
+  input.write(`${answer}\n`)
+  const io = { input, errors: new PassThrough(), signal, variables: {} }
+  const open = async () => ({ look: async () => ({ keys }) })
+  const run = { project, flags: { key, ...flags }, io, open }
+  const hooks = { signal, print() {}, printJson() {}, output: { ready() {} } }
+  const done = offerList(run, [{ machine: project.machines[0], findings: { keys: {} } }], hooks)
+  return { key, input, done }
+}
+
+t.test('a new list has the default rules unless the file names everyone', async (t) => {
+  const countRules = async (roles: object) => {
+    const { key, input, done } = offer(t, { roles })
+    await done
+    t.notOk(input.destroyed, 'the terminal can answer a further question')
+    const lyre = createLyre({ networkKey: key, interface: '127.0.0.1' })
+    return devices(lyre)
+      .list()
+      .roles.flatMap(({ rules }) => rules).length
+  }
+  t.equal(await countRules({}), 3)
+  t.equal(await countRules({ everyone: {} }), 0)
+})
+
+t.test('no key is created without consent, in a dry run, or beside a network', async (t) => {
+  for (const [given, outcome] of [
+    [{ answer: 'n' }, /nothing has changed/],
+    [{ flags: { dryRun: true } }, /^planned$/],
+    [{ flags: { replace: true } }, /--replace needs the keys/],
+    [{ keys: { network: 'theirs' } }, /ssh -t b.local sudo lyre pair.*--join.*devices recover/s],
+  ] as const) {
+    const { key, done } = offer(t, given)
+    t.match(await done.then(() => 'planned', String), outcome)
+    t.notOk(existsSync(key))
+  }
+})
