@@ -1,5 +1,6 @@
 /** Who gets what from the web server. */
 
+import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { FILES } from '#built'
 import { createNetworkKey } from '../../src/index.ts'
@@ -116,6 +117,14 @@ t.test('lyre web prints a code and a link, until Ctrl-C', async (t) => {
   t.match(await ask(url, '/lyre.js'), { status: 200 })
   web.process.kill('SIGINT')
   t.equal(await web.exited, 0)
+})
+
+t.test('with --link-file, lyre web saves its link in place of printing it', async (t) => {
+  const file = `${t.testdir()}/link`
+  const flags = ['--listen', '0', '--token', TOKEN, '--link-file', file]
+  const web = callCommand(t, ['web', ...flags, ...(await network())])
+  t.equal(await web.next(''), `the link of the dashboard is in ${file}`)
+  t.match(readFileSync(file, 'utf8'), `/#token=${TOKEN}\n`)
 })
 
 t.test('lyre web prints the link at its proxy', async (t) => {
