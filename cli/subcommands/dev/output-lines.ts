@@ -11,7 +11,12 @@ const OWN_NAME = 'lyre dev'
 const ALLOW_ADVICE = /An owner adds it with: lyre allow (\S+) (\w+) ("[^"]*"|'[^']*'|\S+)/
 
 /** @param name the program that has printed the line. */
-export function formatLine(project: Project, colours: Colours, line: string, name: string = OWN_NAME): string {
+export function formatLine(
+  project: Project,
+  colours: Colours,
+  line: string,
+  name: string = OWN_NAME,
+): string {
   const widths = project.machines.flatMap((machine) =>
     machine.programs.map((program) => nodeNameOf(machine, program).length),
   )

@@ -21,19 +21,26 @@ function resolve(specifier, context, next) {
   return found.then ? found.then(finish) : finish(found)
 }`
 
-/** Before 22.15, Node.js has hooks only for `import`. Their thread loads this script too. */
+/**
+ * Hooks alone do not do for `require`: it has none before Node.js 22.15, and it caches their
+ * results for a whole folder. The thread of register() loads this script too.
+ */
 const INSTALL_MOCKS = `
 const Module = require('node:module')
 const { isMainThread, parentPort } = require('node:worker_threads')
 const { fileURLToPath, pathToFileURL } = require('node:url')
-const resolveFilename = Module._resolveFilename
-Module._resolveFilename = function (request, parent, ...rest) {
-  const replace = (name) => {
-    const url = mockOf(name, parent?.filename && pathToFileURL(parent.filename).href)
-    return url && fileURLToPath(url)
+function urlOf(request, parent) {
+  try {
+    return pathToFileURL(Module._resolveFilename(request, parent)).href
+  } catch {
+    return undefined
   }
-  const path = replace(request) ?? resolveFilename.call(this, request, parent, ...rest)
-  return replace(pathToFileURL(path).href) ?? path
+}
+const load = Module._load
+Module._load = function (request, parent, ...rest) {
+  const from = parent?.filename && pathToFileURL(parent.filename).href
+  const url = from && (mockOf(request, from) ?? mockOf(urlOf(request, parent), from))
+  return load.call(this, url ? fileURLToPath(url) : request, parent, ...rest)
 }
 if (Module.registerHooks) Module.registerHooks({ resolve })
 else if (isMainThread || parentPort) Module.register('./hooks.mjs', pathToFileURL(__filename))`
