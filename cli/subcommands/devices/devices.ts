@@ -172,8 +172,11 @@ function warningsFor(
   { devices, roles }: DeviceListing,
   own: Pick<ListedDevice, 'roles' | 'nodes'>,
 ): string[] {
+  // Each program of a project has the role APPLICATION@PROGRAM, even if it needs no right.
   const isEmpty = (role: string): boolean =>
-    role !== 'owner' && !roles.some(({ name, rules }) => name === role && rules.length > 0)
+    role !== 'owner' &&
+    !role.includes('@') &&
+    !roles.some(({ name, rules }) => name === role && rules.length > 0)
   const shared = own.nodes.flatMap((node) => {
     const users = devices.filter(({ name, nodes }) => name === node || nodes.includes(node))
     const names = users.map(({ name }) => name).join(', ')

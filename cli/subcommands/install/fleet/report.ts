@@ -84,7 +84,8 @@ export class InstallReport {
     if (left.length === 0) return true
 
     const command = commandFor(project, 'install', ...left, ...flags)
-    warn(`not done on ${left.length} of ${machines.length} machines. To go on, run: ${command}`)
+    const advice = `Follow the advice above, or try again with: ${command}`
+    warn(`not done on ${left.length} of ${machines.length} machines. ${advice}`)
     if (this.#hasFailedTrial && left.length > 1)
       warn('if a machine needs the new programs of another one, install that one alone first')
     return false
