@@ -30,8 +30,9 @@ const NAMES_MAX = 4
 export class Narrator implements HistoryObserver {
   readonly #report: (moment: Moment) => void
   readonly #nameOf: (node: SimulatedNode | undefined) => string | undefined
+  readonly #idOf: (node: SimulatedNode | undefined) => string | undefined
   readonly #byUuid = new Map<Uuid, SimulatedNode>()
-  readonly #byMachine = new Map<string, SimulatedNode>()
+  readonly #byId = new Map<string | undefined, SimulatedNode>()
   /** Peers that a node considers evasive. poll() checks them, because no event reports their recovery. */
   readonly #quiet = new Map<string, readonly [SimulatedNode, Uuid]>()
   /** For each node, the name that each peer had when they met. The uuid is not enough, because a restarted peer may reuse it. */
@@ -41,8 +42,16 @@ export class Narrator implements HistoryObserver {
   #partitionCount = 0
   #isLossy = false
 
-  /** @param name returns the name under which people know a node. Default: as in findings, such as `n7`. */
-  constructor(report: (moment: Moment) => void, name?: (node: SimulatedNode) => string) {
+  /**
+   * @param name returns the name under which people know a node. Default: such as `n7`.
+   * @param id returns the place of a node and its successors on the map. Default: its machine.
+   */
+  constructor(
+    report: (moment: Moment) => void,
+    name?: (node: SimulatedNode) => string,
+    id: (node: SimulatedNode) => string = ({ machine }) => machine,
+  ) {
+    this.#idOf = (node) => node && id(node)
     this.#report = report
     this.#nameOf = (node) => node && (name ?? nameOf)(node)
   }
@@ -80,7 +89,7 @@ export class Narrator implements HistoryObserver {
       emit({
         kind: 'message',
         text: `whispers to ${this.#nameOf(peer) ?? 'a stranger'}`,
-        peer: peer?.machine,
+        peer: this.#idOf(peer),
       })
     } else if (action.type === 'shout') {
       emit({ kind: 'message', text: `shouts to ${action.group}`, group: action.group })
@@ -133,7 +142,7 @@ export class Narrator implements HistoryObserver {
   }
 
   #emit(at: number, node: SimulatedNode | undefined, fields: MomentFields): void {
-    this.#report({ at, who: this.#nameOf(node), node: node?.machine, ...fields })
+    this.#report({ at, who: this.#nameOf(node), node: this.#idOf(node), ...fields })
   }
 
   #peerMoment(
@@ -146,7 +155,12 @@ export class Narrator implements HistoryObserver {
     const met = this.#met.get(node) ?? new Map<Uuid, string>()
     const name = met.get(uuid) ?? this.#nameOf(other) ?? `stranger ${uuid.slice(0, 6)}`
     this.#met.set(node, met.set(uuid, name))
-    return { kind: 'change', text: describe(name), peer: other?.machine, sees: [name, condition] }
+    return {
+      kind: 'change',
+      text: describe(name),
+      peer: this.#idOf(other),
+      sees: [name, condition],
+    }
   }
 
   #ofNode(fault: Extract<Fault, { node: SimulatedNode }>): MomentFields {
@@ -154,7 +168,7 @@ export class Narrator implements HistoryObserver {
       case 'create': {
         const { uuid, machine, lyre } = fault.node
         this.#byUuid.set(uuid, fault.node)
-        this.#byMachine.set(machine, fault.node)
+        this.#byId.set(this.#idOf(fault.node), fault.node)
         const identity = {
           name: this.#nameOf(fault.node) ?? '',
           uuid,
@@ -186,7 +200,7 @@ export class Narrator implements HistoryObserver {
         this.#partitions.set(fault.sides, key)
         const [one, other = 'all others'] = fault.sides.map((side) => this.#list(side))
         const text = `The network separates ${one} from ${other}${fault.oneWay ? ', one way' : ''}`
-        return begin({ key, text, sides: fault.sides, isPartition: true })
+        return begin({ key, text, sides: this.#idsOn(fault.sides), isPartition: true })
       }
       case 'heal': {
         const text =
@@ -202,7 +216,8 @@ export class Narrator implements HistoryObserver {
         const { from: node, to: peer } = fault
         const between = `Connections between ${this.#list([node])} and ${this.#list([peer])}`
         if (fault.type === 'reset') return { kind: 'fault', text: `${between} break`, node, peer }
-        const stall = { text: `${between} stall`, untilAt: fault.untilAt, sides: [[node], [peer]] }
+        const sides = this.#idsOn([[node], [peer]])
+        const stall = { text: `${between} stall`, untilAt: fault.untilAt, sides }
         return { ...begin({ key: `stall ${node} ${peer}`, ...stall }), node, peer }
       }
       case 'links':
@@ -259,11 +274,19 @@ export class Narrator implements HistoryObserver {
       : undefined
   }
 
+  /** Replaces each machine with the places of its nodes. */
+  #idsOn(sides: readonly (readonly string[])[]): string[][] {
+    const idsOf = (machine: string): string[] => {
+      if (this.#byId.has(machine)) return [machine]
+      const found = [...this.#byId].filter(([, node]) => node.machine === machine)
+      return found.length > 0 ? found.map(([id]) => id as string) : [machine]
+    }
+    return sides.map((side) => side.flatMap(idsOf))
+  }
+
   #list(machines: readonly string[]): string {
     if (machines.length === 0 || machines.length > NAMES_MAX) return `${machines.length} nodes`
-    return machines
-      .map((machine) => this.#nameOf(this.#byMachine.get(machine)) ?? machine)
-      .join(', ')
+    return machines.map((machine) => this.#nameOf(this.#byId.get(machine)) ?? machine).join(', ')
   }
 }
 

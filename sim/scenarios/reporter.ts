@@ -26,6 +26,7 @@ export class Reporter {
     this.#narrator = new Narrator(
       (moment) => outside(() => this.#watch.moment?.(moment)),
       copyNameOf,
+      copyNameOf,
     )
     simulation.observe(this.#narrator)
   }
