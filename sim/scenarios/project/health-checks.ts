@@ -2,6 +2,7 @@
 
 import type { ProjectProgram } from '../../../project/model.ts'
 import { matches } from '../../../protocol/base/glob-patterns.ts'
+import type { Right } from '../../../protocol/devices/rights.ts'
 import type { Problem } from '../../../protocol/status/status.ts'
 import type { FileCopy } from '../files/program-file-instance.ts'
 import type { ScenarioTools } from '../scenario.ts'
@@ -53,12 +54,17 @@ function isLasting({ severity, count, code }: Problem): boolean {
   return severity === 'problem' && count === null && !AFTERMATH.includes(code)
 }
 
-/** Whether the absence of a program can explain a problem, which then names what it provides. */
+/** Whether the absence of a program can explain a problem. */
 function mayCause({ name, may, nodes }: ProjectProgram, { code, subject, text }: Problem): boolean {
-  const provided = [...nodes, ...[...may].flatMap(([right, all]) => (right === 'call' ? [] : all))]
-  // A stuck loop does not say what it waits for.
-  if (code === 'round-stuck') return provided.length > 0
+  const has = (right: Right, what: string): boolean =>
+    may.get(right)?.some((pattern) => matches(pattern, what)) === true
 
-  const words = [subject, ...text.split(/[\s,;:'"`()]+/)].flatMap((one) => [one, ...one.split('.')])
-  return [`*/${name}`, ...provided].some((pattern) => words.some((word) => matches(pattern, word)))
+  // A stuck loop does not say what it waits for.
+  if (code === 'round-stuck') return [...may.keys()].some((right) => right !== 'call')
+  if (code === 'no-majority') return has('lead', subject)
+
+  const [, service] = /no peer serves ([^\s,;:.]+)/.exec(text) ?? []
+  if (service !== undefined) return has('serve', service)
+
+  return text.split(/[\s,;:]+/).some((word) => nodes.includes(word) || word.endsWith(`/${name}`))
 }

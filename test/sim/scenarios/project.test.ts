@@ -84,8 +84,8 @@ t.test('a program that hangs before its node starts again has not recovered', as
 })
 
 t.test('a lasting problem fails the run, unless a left-out program explains it', async (t) => {
-  const code = `${START} import { use } from 'lyre/services'
-    lyre.every(1_000, () => use(lyre, 'photos', { timeoutMs: 500 }).take())`
+  const code = `${START} import { defineService, use } from 'lyre/services'
+    lyre.every(1_000, () => use(lyre, defineService('photos')).take())`
   const serving = (service: string): string =>
     write(t, code, {
       programs: {
@@ -138,4 +138,21 @@ t.test('mocks replace packages and files, and a scenario overrides them', async 
 t.test('the advice for real hardware names the mocks of the project file', async (t) => {
   const file = write(t, "import fs from 'node:fs'; fs.readFileSync('/dev/i2c-1')")
   await t.rejects(play(file), /uses \/dev\/i2c-1 .* "mocks" in the project file/)
+})
+
+t.test('the timeline shows each program, on the side of its machine', async (t) => {
+  const file = write(t, START, PAIR)
+  const moments = []
+  const schedule = [{ kind: 'partition', machines: ['pi'], at: 500, ms: 100 }]
+  await runScenario(
+    scenario(({ project }) => project({ file })),
+    { seed: 1, stormMs: 0, calmMs: 0, schedule },
+    { moment: (moment) => moments.push(moment) },
+  )
+  const started = moments.filter(({ text }) => text === 'starts').map(({ node }) => node)
+  t.same(started.sort(), ['pi/one', 'pi/two'])
+  t.match(moments.find(({ begins }) => begins).begins, {
+    text: 'separates pi from',
+    sides: [['pi/one', 'pi/two']],
+  })
 })
