@@ -1,6 +1,8 @@
 // The part of a project file in `lyre sim`.
 
-import { relative } from 'node:path'
+import { existsSync, readFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import type { Project } from '../../../project/model.ts'
 import { readProject } from '../../../project/read.ts'
 import { UsageError } from '../../../sim/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
@@ -34,7 +36,21 @@ export async function buildForSimulation(file: string, io: ProcessIo): Promise<v
     throw new UsageError((cause as Error).message, { cause })
   }
 
+  if (lacksSourceMaps(project)) {
+    io.errors.write('hint: for lines of your sources, set "sourceMap": true in tsconfig.json\n')
+  }
+
   const names = project.programs.filter(({ kind }) => kind === 'lyre').map(({ name }) => name)
   if (names.length === 0) return
   io.errors.write(`the simulator runs no commands of Lyre, so it leaves out ${names.join(', ')}\n`)
+}
+
+function lacksSourceMaps({ build, root, app, programs }: Project): boolean {
+  if (build === undefined || !existsSync(join(root, 'tsconfig.json'))) return false
+
+  const compiled = programs
+    .map(({ command }) => join(app, command[0] as string))
+    .filter((file) => /\.[cm]?js$/.test(file) && existsSync(file))
+  const hasMap = (file: string): boolean => readFileSync(file, 'utf8').includes('sourceMappingURL')
+  return compiled.length > 0 && !compiled.some(hasMap)
 }
