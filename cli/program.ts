@@ -39,6 +39,10 @@ const SUBCOMMANDS_BY_HEADING: Readonly<Record<string, Readonly<Record<string, Su
         what: 'try Lyre on this machine alone',
         load: () => import('./subcommands/demo/demo.ts'),
       },
+      init: {
+        what: 'begin a project, or write lyre.jsonc for your programs',
+        load: () => import('./subcommands/init/init.ts'),
+      },
       dev: {
         what: 'run all machines of a project on this computer',
         load: () => import('./subcommands/dev/dev.ts'),

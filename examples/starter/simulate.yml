@@ -1,0 +1,18 @@
+name: simulate
+on: [push, pull_request]
+jobs:
+  simulate:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - run: npm ci
+      - run: npx lyre sim test/heating.scenario.ts --seeds 1..500 --budget 5m --strict --junit report.xml
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          path: |
+            report.xml
+            repro-*.json

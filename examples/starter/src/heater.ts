@@ -1,0 +1,34 @@
+// Heats while it is enabled and a sensor is below the setting `target`.
+import { startLyre, typedValues } from 'lyre'
+import { openMap } from 'lyre/maps'
+import { serve } from 'lyre/services'
+import { heaterService, settingKeys, valueKeys } from './shared.ts'
+
+const lyre = await startLyre({ want: ['temperature'] })
+const live = typedValues(lyre, valueKeys)
+const settings = await openMap(lyre, 'settings', { keys: settingKeys })
+let isEnabled = true
+let isHeating = false
+
+function switchRelay(isOn: boolean) {
+  isHeating = isOn
+  console.log(isOn ? 'heating' : 'resting') // switch your relay here
+}
+
+function regulate() {
+  const target = settings.get('target') ?? 20
+  const fresh = live.values('temperature').filter(({ ageMs }) => ageMs < 5_000)
+  const shouldHeat = isEnabled && fresh.some(({ value }) => value < target)
+  if (shouldHeat !== isHeating) switchRelay(shouldHeat)
+  live.set('enabled', isEnabled)
+  live.set('heating', isHeating)
+}
+
+switchRelay(false) // a crash may have left it on
+void lyre.every(1_000, regulate)
+serve(lyre, heaterService, {
+  enable(isOn) {
+    isEnabled = isOn
+    regulate()
+  },
+})

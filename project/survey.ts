@@ -1,0 +1,108 @@
+// Guesses the programs and the build of a project that has no project file yet. It runs nothing.
+
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join, posix } from 'node:path'
+import { parse } from 'jsonc-parser'
+
+const SOURCE = /\.([cm]?[jt]s|py)$/
+const TYPESCRIPT = /\.([cm]?)ts$/
+const NO_PROGRAM = /\.(d|config|test|spec|scenario|mock)\.\w+$/
+const NO_SOURCES = /^(\..*|node_modules|venv|coverage|tests?|__\w+__|mocks|public)$/
+const OUTPUT_FOLDERS = ['dist', 'build', 'out']
+const HAS_NODE = /\b(startLyre|createLyre)\b/
+const IS_SCENARIO = /['"]lyre\/sim['"]/
+const OWN_IMPORT = /\b(?:from|import|require)\s*\(?\s*['"](\.\.?\/[^'"]+)['"]/g
+
+/** What a project has. Paths are relative to its root, with `/` as separator. */
+export interface Survey {
+  /** The command of the compiler, if the programs are in TypeScript. */
+  readonly compile: string | undefined
+  readonly app: string
+  /** The files that run, relative to `app`. */
+  readonly programs: readonly string[]
+}
+
+/** @returns undefined if the folder has no code. */
+export function surveyProject(root: string): Survey | undefined {
+  const options = readCompilerOptions(join(root, 'tsconfig.json'))
+  const outputs = [...OUTPUT_FOLDERS, options?.outDir]
+  const all = sourcesIn(root, '.')
+  if (all.length === 0) return undefined
+
+  const written = all.filter((file) => !outputs.some((folder) => file.startsWith(`${folder}/`)))
+  const sources = written.length > 0 ? written : all
+  const entries = findEntries(root, sources)
+  const typed = entries.filter((file) => TYPESCRIPT.test(file))
+  if (typed.length === 0 || options === undefined) {
+    return { compile: undefined, app: '.', programs: entries }
+  }
+
+  const { outDir, noEmit } = options
+  const rootDir = options.rootDir ?? commonFolder(sources.filter((file) => TYPESCRIPT.test(file)))
+  const app = outDir ?? (noEmit ? 'dist' : '.')
+  const emitting = `--noEmit false --rewriteRelativeImportExtensions --rootDir ${rootDir} --outDir ${app}`
+  const outputOf = (file: string): string =>
+    posix.relative(app === '.' ? '.' : rootDir, file).replace(TYPESCRIPT, '.$1js')
+  return { compile: noEmit ? `tsc ${emitting}` : 'tsc', app, programs: typed.map(outputOf) }
+}
+
+function sourcesIn(root: string, folder: string): string[] {
+  return readdirSync(join(root, folder), { withFileTypes: true })
+    .filter(({ name }) => !NO_SOURCES.test(name))
+    .flatMap((entry) => {
+      const path = posix.join(folder, entry.name)
+      if (entry.isDirectory()) return sourcesIn(root, path)
+      return entry.isFile() && SOURCE.test(path) && !NO_PROGRAM.test(path) ? [path] : []
+    })
+    .sort()
+}
+
+/** The files that no other imports. If some of them lead to a node, the others are left out. */
+function findEntries(root: string, sources: readonly string[]): readonly string[] {
+  const texts = new Map(sources.map((file) => [file, readFileSync(join(root, file), 'utf8')]))
+  const textOf = (file: string): string => texts.get(file) ?? ''
+  const files = sources.filter((file) => !IS_SCENARIO.test(textOf(file)))
+  const imports = new Map(files.map((file) => [file, importsOf(file, textOf(file), files)]))
+
+  function leadsToNode(entry: string): boolean {
+    const reached = new Set([entry])
+    for (const file of reached) for (const next of imports.get(file) ?? []) reached.add(next)
+    return [...reached].some((file) => HAS_NODE.test(textOf(file)))
+  }
+
+  const imported = new Set([...imports.values()].flat())
+  const entries = files.filter((file) => !imported.has(file))
+  return [entries.filter(leadsToNode), entries].find(({ length }) => length > 0) ?? sources
+}
+
+/** Endings are ignored, because TypeScript imports `a.ts` as `a.js`. */
+function importsOf(file: string, text: string, files: readonly string[]): string[] {
+  const stemOf = (path: string): string => path.replace(SOURCE, '').replace(/\/index$/, '')
+  const stems = Array.from(text.matchAll(OWN_IMPORT), ([, path = '']) =>
+    stemOf(posix.join(posix.dirname(file), path)),
+  )
+  return files.filter((other) => stems.includes(stemOf(other)))
+}
+
+function commonFolder(files: readonly string[]): string {
+  let folder = posix.dirname(files[0] ?? '.')
+  while (folder !== '.' && !files.every((file) => file.startsWith(`${folder}/`))) {
+    folder = posix.dirname(folder)
+  }
+  return folder
+}
+
+interface CompilerOptions {
+  readonly outDir: string | undefined
+  readonly rootDir: string | undefined
+  readonly noEmit: boolean
+}
+
+function readCompilerOptions(file: string): CompilerOptions | undefined {
+  if (!existsSync(file)) return undefined
+
+  const { outDir, rootDir, noEmit } = Object(parse(readFileSync(file, 'utf8'))?.compilerOptions)
+  const folderOf = (path: unknown): string | undefined =>
+    typeof path === 'string' ? posix.join(path, '.') : undefined
+  return { outDir: folderOf(outDir), rootDir: folderOf(rootDir), noEmit: noEmit === true }
+}
