@@ -1,37 +1,33 @@
-// Tests the programs under crashes, power cuts, partitions and full disks: npx lyre sim greenhouse/greenhouse.scenario.ts --seeds 1..200
-import type { LyreOptions } from 'lyre'
+// Tests the machines of lyre.jsonc under crashes, power cuts, partitions and full disks.
 import { openFeed } from 'lyre/feeds'
 import { type CallError, callContext, use } from 'lyre/services'
-import { type ScenarioTools, scenario } from 'lyre/sim'
+import { type ProgramFiles, type ScenarioTools, scenario } from 'lyre/sim'
 import type { Hardware } from './hardware.ts'
-import { rules, withdrawn } from './rules.ts'
 import { pumpService, type Reading } from './shared.ts'
-
-const main = new URL('./main.ts', import.meta.url)
-/** Each machine runs main.ts with its name as the argument. */
-const args = ({ name }: { name: string }) => [name]
 
 export default scenario(
   (tools) => {
-    for (const right of withdrawn) tools.disallow('everyone', right, '*')
-    for (const [role, right, ...names] of rules)
-      for (const name of names) tools.allow(role, right, name)
-    tools.program('controller', main, { args, roles: ['controller', 'voter'], count: 2 })
-    tools.program('voter', main, { args, roles: ['voter'] })
-    const node = { networkKey: tools.networkKey, state: 'state' } // for the programs that only the test has
-    testWatering(tools, node)
-    testLog(tools, node)
-    tools.always('no rule is missing', () =>
-      tools.problems().every(({ code }) => code !== 'forbidden'),
-    )
+    const hardware = testWatering(tools)
+    const mock = { connectHardware: () => hardware }
+    function mockOfPump({ signal }: { signal: AbortSignal }) {
+      signal.onabort = () => hardware.switchPump(false) // the relay drops when the process ends
+      return mock
+    }
+    const greenhouse = tools.project({
+      programs: {
+        sensor: { modules: { './hardware.js': mock } },
+        // Only hardware can stop the pump of a frozen process.
+        pump: { modules: { './hardware.js': mockOfPump }, spare: ['pause'] },
+      },
+      tolerate: ['round-failed'], // the probes fail on purpose
+    })
+    testLog(tools, greenhouse.program('logger'))
   },
   { faults: 'everyday,full', stormMs: 90_000, time: 'random' },
 )
 
-function testWatering(
-  { program, always, eventually, sometimes, now }: ScenarioTools,
-  node: LyreOptions,
-) {
+/** @returns the mock of the hardware that its checks watch. */
+function testWatering({ program, allow, always, eventually, sometimes, now }: ScenarioTools) {
   // The truth, which no crash touches. The soil is always dry, and all probes fail for 25 s of each minute.
   const truth = { isOn: false, switchedAt: 0, readAt: 0, callers: new Set<string>() }
   const hardware: Hardware = {
@@ -45,25 +41,14 @@ function testWatering(
       if (isOn) truth.callers.add(callContext().peer.name)
     },
   }
-  const modules = { './hardware.ts': { connectHardware: () => hardware } }
-  program('sensor', main, { args, modules, roles: ['sensor'], count: 2 })
-  program('pump', main, {
-    args,
-    modules: {
-      './hardware.ts': ({ signal }) => {
-        signal.onabort = () => hardware.switchPump(false)
-        return { connectHardware: () => hardware }
-      },
-    },
-    roles: ['pump', 'voter'],
-    spare: ['pause'], // only hardware can stop the pump of a frozen process
-  })
   const blindMs = () => now() - Math.max(truth.readAt, truth.switchedAt)
   always('the pump stops without fresh readings', () => !truth.isOn || blindMs() < 18_000)
   eventually('dry soil is watered', () => truth.isOn)
 
   // Once both controllers have watered, term 1 is over.
   const answers = new Set<unknown>()
+  allow('deposed', 'call', 'pump.water')
+  allow('deposed', 'lead', 'gardener')
   program(
     'deposed',
     ({ lyre }) =>
@@ -72,13 +57,17 @@ function testWatering(
         const call = use(lyre, pumpService).water(1)
         answers.add(await call.catch((error: CallError) => error.code))
       }),
-    { node, roles: ['controller', 'voter'], spare: true },
+    { roles: ['deposed'], spare: true },
   )
   always('the pump obeys no deposed leader', () => !answers.has(undefined))
   sometimes('the pump refuses a term', () => answers.has('ERR_LYRE_TERM'))
+  return hardware
 }
 
-function testLog({ program, always, eventually, sometimes }: ScenarioTools, node: LyreOptions) {
+function testLog(
+  { program, always, eventually, sometimes }: ScenarioTools,
+  loggers: ProgramFiles<unknown>,
+) {
   // A second reader, which no fault hits, notes what the sensors have appended.
   const appended = new Set<string>()
   program(
@@ -87,13 +76,13 @@ function testLog({ program, always, eventually, sometimes }: ScenarioTools, node
       const feed = await openFeed<Reading>(lyre, 'readings')
       await feed.read(({ id }) => calm() || appended.add(id))
     },
-    { node, spare: true },
+    { node: { state: 'state' }, roles: [], spare: true },
   )
 
   let logged: string[] = []
-  const loggers = program('logger', main, { args, roles: ['logger'] })
+  const file = '/var/lib/greenhouse/logger/readings/00000001.ndjson'
   setInterval(() => {
-    const lines = loggers.copies[0]?.disk.readFile('state/logger/readings/00000001.ndjson', 'utf8')
+    const lines = loggers.copies[0]?.disk.readFile(file, 'utf8')
     logged = lines?.match(/(?<="id":")[^"]+(?=".*\n)/g) ?? []
   }, 2_000)
   always('no reading is logged twice', () => new Set(logged).size === logged.length)

@@ -1,29 +1,29 @@
 // Each call of water() runs the pump for three seconds. So it stops by itself if its controller dies.
-import { type Lyre, typedValues } from 'lyre'
+import { startLyre, typedValues } from 'lyre'
 import { fence } from 'lyre/leaders'
 import { serve } from 'lyre/services'
-import type { Hardware } from './hardware.ts'
+import { connectHardware } from './hardware.ts'
 import { pumpService, valueKeys } from './shared.ts'
 
-export default function pump(lyre: Lyre, { switchPump }: Hardware) {
-  const live = typedValues(lyre, valueKeys)
-  let cancelTimer = () => {}
-  function turnOff() {
-    cancelTimer()
-    switchPump(false)
-    live.set('watering', 0)
-  }
-  turnOff() // a crash may have left it on
-  lyre.on('stop', turnOff)
-
-  serve(lyre, pumpService, {
-    async water(term) {
-      // Controllers send their term, and fence() refuses a former leader. People call without a term.
-      if (term !== undefined) await fence(lyre, 'gardener', term, { ifUnsaved: 'warn' })
-      cancelTimer()
-      cancelTimer = lyre.clock.schedule(3_000, turnOff)
-      switchPump(true)
-      live.set('watering', 1)
-    },
-  })
+const lyre = await startLyre()
+const { switchPump } = connectHardware(lyre)
+const live = typedValues(lyre, valueKeys)
+let cancelTimer = () => {}
+function turnOff() {
+  cancelTimer()
+  switchPump(false)
+  live.set('watering', 0)
 }
+turnOff() // a crash may have left it on
+lyre.on('stop', turnOff)
+
+serve(lyre, pumpService, {
+  async water(term) {
+    // Controllers send their term, and fence() refuses a former leader. People call without a term.
+    if (term !== undefined) await fence(lyre, 'gardener', term, { ifUnsaved: 'warn' })
+    cancelTimer()
+    cancelTimer = lyre.clock.schedule(3_000, turnOff)
+    switchPump(true)
+    live.set('watering', 1)
+  },
+})

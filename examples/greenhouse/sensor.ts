@@ -1,17 +1,17 @@
 // Measures the soil of one bed: each second for the controllers, and every ten seconds for the log.
-import { type Lyre, typedValues } from 'lyre'
+import { startLyre, typedValues } from 'lyre'
 import { type Feed, openFeed } from 'lyre/feeds'
-import type { Hardware } from './hardware.ts'
+import { connectHardware } from './hardware.ts'
 import { type Reading, valueKeys } from './shared.ts'
 
-export default function sensor(lyre: Lyre, { readMoisture }: Hardware) {
-  const live = typedValues(lyre, valueKeys)
-  live.set('homeassistant/moisture', { unit_of_measurement: '%' }) // the dashboard shows this unit
-  void lyre.every(1_000, async () => live.set('moisture', await readMoisture()))
+const lyre = await startLyre()
+const { readMoisture } = connectHardware(lyre)
+const live = typedValues(lyre, valueKeys)
+live.set('homeassistant/moisture', { unit_of_measurement: '%' }) // the dashboard shows this unit
+void lyre.every(1_000, async () => live.set('moisture', await readMoisture()))
 
-  let feed: Feed<Reading> | undefined
-  void lyre.every(10_000, async () => {
-    feed ??= await openFeed<Reading>(lyre, 'readings')
-    await feed.append({ moisture: await readMoisture() })
-  })
-}
+let feed: Feed<Reading> | undefined
+void lyre.every(10_000, async () => {
+  feed ??= await openFeed<Reading>(lyre, 'readings')
+  await feed.append({ moisture: await readMoisture() })
+})

@@ -18,4 +18,7 @@ export const limitKeys = { dry: percentage, wet: percentage }
 export type Reading = { moisture: number }
 
 export const pumpService = defineService<{ water(term?: number): void }>('pump')
-export const voters = ['controller-1', 'controller-2', 'voter']
+
+/** The nodes that elect the leader, from lyre.jsonc. */
+const { VOTERS = '' } = process.env
+export const voters = VOTERS.split(',')

@@ -20,8 +20,6 @@ async function follow(t: Test, path: string) {
     return found
   }
   return {
-    /** The output in its block of text. */
-    output: (): string => find('```text\n(.*)\n```', ''),
     program(name: string): Child {
       const source = find(`\`\`\`js\n// ${name}\\b.*?\n(.*?)\`\`\``, 's')
       const own = source.replace("interface: '127.0.0.1'", `$&, beaconPort: ${port}`)
@@ -38,20 +36,6 @@ async function follow(t: Test, path: string) {
 function prints(child: Child, part: string): Promise<unknown> {
   return child.heard.next(part, ({ text }) => text?.includes(part))
 }
-
-t.test('the thermostat of getting-started.md follows its thermometer', async (t) => {
-  const { output, program, command } = await follow(t, 'docs/guide/getting-started.md')
-  const thermometer = command('set')
-  const heater = program('heater.mjs')
-  // The thermostat gives up a call if the heater takes seconds to start.
-  while ((await command('call').exited) !== 0 && heater.errors === '');
-  t.equal(heater.errors, '')
-  const thermostat = program('thermostat.mjs')
-  await prints(thermostat, output())
-  thermometer.process.kill('SIGINT')
-  await prints(thermostat, 'the heater is resting')
-  t.equal(thermostat.errors, '')
-})
 
 t.test('two copies of the first program of the README greet each other', async (t) => {
   const { program } = await follow(t, 'README.md')

@@ -1,6 +1,7 @@
 /**
  * Takes the picture of the README: `npm run picture` writes docs/page.png. It runs the greenhouse for a minute, and opens its real
- * page in Chromium. Arguments go to the greenhouse. `LYRE_CHROMIUM` names a browser other than Debian's.
+ * page in Chromium. Arguments go to `lyre dev`.
+ * `LYRE_CHROMIUM` names a browser other than Debian's.
  */
 
 import { spawn } from 'node:child_process'
@@ -12,7 +13,8 @@ import type { Readable, Writable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { chromium, type Page } from 'playwright-core'
 
-const DEMO = fileURLToPath(new URL('../../dist-examples/greenhouse/demo.js', import.meta.url))
+const LYRE = fileURLToPath(new URL('../../dist/src/cli/main.js', import.meta.url))
+const GREENHOUSE = fileURLToPath(new URL('../../examples/greenhouse', import.meta.url))
 const FILE = fileURLToPath(new URL('../../docs/page.png', import.meta.url))
 const VIEWPORT = { width: 1_360, height: 760 }
 /** The time that the lines on the cards show. */
@@ -33,7 +35,7 @@ async function showOverview(page: Page, demo: Writable): Promise<void> {
   // A click on the background takes the focus and the pointer away.
   await page.mouse.click(0, 0)
   await page.waitForTimeout(SPAN_MS)
-  demo.write(`${VICTIM}\n`)
+  demo.write(`off ${VICTIM}\n`)
   await page.getByText(/lost 1\d s ago/).waitFor()
 }
 
@@ -54,7 +56,8 @@ const browser = await chromium.launch({
     '--disable-lcd-text',
   ],
 })
-const demo = spawn(process.execPath, [DEMO, ...process.argv.slice(2)], {
+const demo = spawn(process.execPath, [LYRE, 'dev', '--fresh', ...process.argv.slice(2)], {
+  cwd: GREENHOUSE,
   stdio: ['pipe', 'pipe', 'inherit'],
 })
 const exited = once(demo, 'exit')

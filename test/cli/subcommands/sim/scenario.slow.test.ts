@@ -4,7 +4,8 @@ import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } f
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
-import { ended, lyre, startCommand } from '../../../support/command.ts'
+import { ended, lyre, run, startCommand } from '../../../support/command.ts'
+import { copyExample } from '../../../support/example-projects.ts'
 import { newFolder } from '../../../support/folders.ts'
 import { NEEDS_SIGNALS } from '../../../support/platform.ts'
 import { RESTARTS, scenarioFile } from '../../../support/scenario-files.ts'
@@ -29,20 +30,19 @@ function newProject(t) {
 }
 
 t.test(
-  'the guide finds a bug in the programs of the README, and they pass with the fix',
+  'the guide finds a bug in the project of lyre init, which passes with the fix',
   async (t) => {
-    const readme = readFileSync(join(ROOT, 'README.md'), 'utf8')
-    const folder = newProject(t)
-    const write = (name, text) => writeFileSync(join(folder, name), text)
-    const play = () => sim(join(folder, 'garden.mjs'), '--seeds', '3..4', '--repro', folder)
-    const counting = blockOf(guide, 'import { existsSync')
-    const pump = blockOf(readme, '// pump.mjs').replace(/^const water = .*/m, counting)
-    write('garden.mjs', blockOf(guide, '// garden.mjs'))
-    write('sensor.mjs', blockOf(readme, '// sensor.mjs'))
-    write('pump.mjs', pump)
-    t.match(await play(), { code: 1, text: /pump threw SyntaxError.*\n +at .*pump\.mjs:9:/ })
+    const folder = newFolder(t)
+    const project = copyExample('starter', folder)
+    const play = () => run(t, 'sim', '--project', project, '--seeds', '3..4', '--repro', folder)
+    const file = join(folder, 'src/heater.ts')
+    const heater = readFileSync(file, 'utf8') + blockOf(guide, 'import { existsSync')
+    writeFileSync(file, heater)
+    t.match(await play(), { code: 1, text: /heater threw SyntaxError.*\n +at .*heater\.ts:38:/ })
+
     const [, fix] = /With `(saveFile.*?)` in place/.exec(guide)
-    write('pump.mjs', `import { saveFile } from 'lyre'\n${pump.replace(/writeFileSync\(.*/, fix)}`)
+    const fixed = heater.replace(/writeFileSync\(.*?\)\)/, fix)
+    writeFileSync(file, `import { saveFile } from 'lyre'\n${fixed}`)
     t.match(await play(), { code: 0 })
   },
 )
