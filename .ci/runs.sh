@@ -9,7 +9,7 @@ declare -A node_of=([20]=20.19.0 [22]=22.12.0 [24]=24 [26]=26)
 change_run=(seeds check protocol test@20 contents heavy@26 budgets simulations@26 docs@26 interop@20)
 
 # These have no version of their own: they name the versions that they need, or their result is the same on all.
-release_run=(check protocol budgets instructions contents seeds versions releases package windows systemd)
+release_run=(check protocol budgets instructions contents seeds versions releases package windows systemd{,-install,-reinstall,-takeover})
 release_run+=({test,heavy,simulations,slow,docs,browser,interop,mqtt,network,fuzz}@{20,22,24,26})
 for file in .ci/stages/{scenarios,swarm}*.sh; do release_run+=("$(basename "$file" .sh)"); done
 release_run+=(bench)

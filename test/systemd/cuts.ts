@@ -3,7 +3,7 @@
 import { fileURLToPath } from 'node:url'
 import { isDeepStrictEqual } from 'node:util'
 import type { Test } from 'tap'
-import { succeed } from '../package/project.ts'
+import { succeed, write } from '../package/project.ts'
 import type { Laptop } from './laptop.ts'
 
 /** The digest of each part of an installation, or `none`. */
@@ -16,6 +16,8 @@ const NEEDED = ['application', 'service', 'updates', 'key']
 
 /** @param disks from before a successful `lyre install` until its end. The laptop still has that project. */
 export async function judgeCuts(t: Test, laptop: Laptop, disks: readonly string[]): Promise<void> {
+  // The disk gets the project read-only, and it is built already.
+  write(laptop.project, { 'built.jsonc': laptop.read('lyre.jsonc').replace('"build": "tsc",', '') })
   const examine = async (index: number): Promise<Parts[]> => {
     const text = await succeed(laptop.home, EXAMINE, [disks.at(index) as string, laptop.home])
     return text.trim().split('\n\n').map(partsOf)

@@ -1,8 +1,8 @@
-/** The computer of the user: a project with the packed package, a home of its own, and a terminal. */
+/** The computer of the user: the project of `lyre init`, a home of its own, and a terminal. */
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdirSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { STEP_MS } from './emulator.ts'
@@ -23,7 +23,7 @@ export class Laptop {
   readonly #env: NodeJS.ProcessEnv
 
   constructor(lan: Lan) {
-    const { LYRE_PROJECT = '', PATH } = process.env
+    const { LYRE_STARTER = '', PATH } = process.env
     const HOME = join(lan.folder, 'home')
     this.home = HOME
     this.project = join(HOME, 'my-project')
@@ -31,10 +31,14 @@ export class Laptop {
     const quietNpm = { npm_config_update_notifier: 'false', npm_config_progress: 'false' }
     this.#env = { HOME, PATH: `${lan.bin}:${PATH}`, ...quietNpm }
     mkdirSync(HOME)
-    cpSync(LYRE_PROJECT, this.project, { recursive: true, verbatimSymlinks: true })
+    cpSync(LYRE_STARTER, this.project, { recursive: true, verbatimSymlinks: true })
   }
 
-  /** Types a command in the project's folder, and the password of sudo whenever it is asked for. */
+  read(path: string): string {
+    return readFileSync(join(this.project, path), 'utf8')
+  }
+
+  /** Types a command in the project's folder. It agrees to questions, and knows sudo's password. */
   type(command: string): Typed {
     // `script` provides the terminal.
     const args = ['--quiet', '--return', '--command', command, '/dev/null']
@@ -52,6 +56,7 @@ export class Laptop {
       const text = stripVTControlCharacters(chunk).replaceAll('\r', '')
       typed.output += text
       if (text !== '' && /password.*: ?$/i.test(typed.output)) child.stdin.write('raspberry\r')
+      if (text !== '' && typed.output.endsWith('(y/n) ')) child.stdin.write('y\r')
     })
     this.#lan.owner.teardown(() => void child.kill('SIGKILL'))
     return typed
