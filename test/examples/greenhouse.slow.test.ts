@@ -55,6 +55,12 @@ t.test('the soil is watered although the card of the pump is broken', async (t) 
   t.same(seen, [true, false], 'and a pump that stops is off')
 })
 
+t.test('all programs survive a first start on full cards', async (t) => {
+  const full = fault('full', 0, 5_000, { machines: ['pi-1', 'pi-2', 'pi-3'] })
+  const define = ({ project }) => void project({ file })
+  t.equal((await play(define, [full], { calmMs: 50_000 })).failure, undefined)
+})
+
 t.test('the controllers obey their map, also after a restart without the writer', async (t) => {
   const wateredAt = []
   const define = ({ project, program, now }) => {
