@@ -1,9 +1,7 @@
 // typedValues(): a wrapper around the live values of a node that validates and types them by key.
 
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
-import { isWanted } from '../../protocol/values/subscriptions.ts'
 import { decodeValue, encodeValueOrThrow } from '../../protocol/values/values.ts'
-import { shown } from '../base/argument-checks.ts'
 import { warnOfMqttPattern } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
 import type { FindOptions, Found } from './list-queries.ts'
@@ -11,6 +9,7 @@ import type { Lyre } from './lyre.ts'
 import type { ValueEvent } from './reporting/events.ts'
 import { listen } from './reporting/library-listeners.ts'
 import { Warnings } from './reporting/warnings.ts'
+import { topicOf, ValidatedValues } from './validated-values.ts'
 import {
   type InputAt,
   type KeyedValue,
@@ -76,18 +75,15 @@ export function typedValues<Keys extends KeySchemas>(lyre: Lyre, keys: Keys): Ty
   }
   const validators = new KeyValidators(keys)
   for (const pattern of validators.patterns) warnOfMqttPattern(lyre, pattern)
-  return new ValidatedValues(lyre, validators) as unknown as TypedValues<Keys>
+  return new NodeValues(lyre, validators) as unknown as TypedValues<Keys>
 }
 
-type Listener = (event: ValueEvent) => void
-
-class ValidatedValues {
+class NodeValues extends ValidatedValues {
   readonly #lyre: Lyre
   readonly #validators: KeyValidators
-  /** Maps each handler of the program to the wrapper that is registered on the node. */
-  readonly #listeners = new WeakMap<Listener, Listener>()
 
   constructor(lyre: Lyre, validators: KeyValidators) {
+    super(lyre, validators, (found, text) => InvalidValues.of(lyre).add(found, validators, text))
     this.#lyre = lyre
     this.#validators = validators
   }
@@ -98,65 +94,14 @@ class ValidatedValues {
     this.#lyre.set(key, value, options)
   }
 
-  values(pattern = '*'): PeerValue[] {
-    return this.#valid(pattern, this.#lyre.values(this.#isKey(pattern) ? pattern : undefined))
-  }
-
   async findValues(pattern = '*', options?: FindOptions): Promise<Found<PeerValue>> {
-    const found = await this.#lyre.findValues(this.#isKey(pattern) ? pattern : undefined, options)
-    return { ...found, items: this.#valid(pattern, found.items) }
-  }
-
-  #valid(pattern: string, known: readonly PeerValue[]): PeerValue[] {
-    return known.flatMap((found) => {
-      const value = isWanted([pattern], found.key) ? this.#read(found) : undefined
-      return value === undefined ? [] : [{ ...found, value }]
-    })
+    const found = await this.#lyre.findValues(this.isKey(pattern) ? pattern : undefined, options)
+    return { ...found, items: this.valid(pattern, found.items) }
   }
 
   want(keys: string | readonly string[] = this.#validators.patterns): () => void {
-    for (const key of [keys].flat()) this.#isKey(key)
+    for (const key of [keys].flat()) this.isKey(key)
     return this.#lyre.want(keys)
-  }
-
-  on(type: 'value', handler: Listener): this {
-    if (type !== 'value' || typeof handler !== 'function') {
-      throw new UsageError(`typed values have only on('value', handler), not on(${shown(type)})`)
-    }
-    const listener: Listener =
-      this.#listeners.get(handler) ??
-      ((event) => {
-        const value = this.#read(event)
-        const previous = outputOf(this.#validators, event.key, event.previous)
-        if (value === undefined && previous === undefined) return undefined
-        return handler({ ...event, value, previous })
-      })
-    this.#listeners.set(handler, listener)
-    this.#lyre.on(type, listener)
-    return this
-  }
-
-  off(type: 'value', handler: Listener): this {
-    const listener = this.#listeners.get(handler)
-    if (listener !== undefined) this.#lyre.off(type, listener)
-    return this
-  }
-
-  /** Whether this is a single key rather than a pattern. @throws UsageError if it is a key without a validator. */
-  #isKey(pattern: string): boolean {
-    if (typeof pattern === 'string' && pattern.includes('*')) return false
-    this.#validators.checkKey(pattern)
-    return true
-  }
-
-  /** Undefined if the value is hidden. */
-  #read(found: ValueEvent | PeerValue): unknown {
-    const { key, value } = found
-    if (value === undefined || this.#validators.schemaOf(key) === undefined) return undefined
-    const result = this.#validators.validate(key, value)
-    if (result.failure === undefined) return result.value
-    InvalidValues.of(this.#lyre).add(found, this.#validators, result.failure)
-    return undefined
   }
 }
 
@@ -168,12 +113,6 @@ function asReceived(value: unknown): unknown {
     // The value cannot be encoded. Pass it on unchanged, so that the node's set() reports why.
     return value
   }
-}
-
-function outputOf(validators: KeyValidators, key: string, value: unknown): unknown {
-  if (value === undefined) return undefined
-  const result = validators.validate(key, value)
-  return result.failure === undefined ? result.value : undefined
 }
 
 /** The hidden values of one node. Each is a problem until it is valid or gone. */
@@ -194,11 +133,10 @@ class InvalidValues {
     listen(lyre, 'value', (event) => this.#handleChange(event))
   }
 
-  add(found: ValueEvent | PeerValue, validators: KeyValidators, failure: string): void {
+  add(found: ValueEvent | PeerValue, validators: KeyValidators, text: string): void {
     const { peer, key } = found
     const topic = topicOf(found)
     this.#refusers.set(topic, validators)
-    const text = `a value of ${peer.name} is hidden, because ${failure}`
     this.#warnings.raise('value-invalid', text, { topic, subject: `${peer.name} ${key}` })
   }
 
@@ -211,8 +149,4 @@ class InvalidValues {
     this.#refusers.delete(topic)
     this.#warnings.end('value-invalid', topic)
   }
-}
-
-function topicOf({ peer, key }: ValueEvent | PeerValue): string {
-  return `${peer.uuid} ${key}`
 }
