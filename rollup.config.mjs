@@ -7,7 +7,7 @@ import { nodeResolve } from '@rollup/plugin-node-resolve'
 import { dts } from 'rollup-plugin-dts'
 import { nodeChunks } from './tools/build/chunks.mjs'
 import { objectSizes } from './tools/build/object-sizes.mjs'
-import { builtPage } from './tools/build/page.mjs'
+import { browserEntries, builtPage } from './tools/build/page.mjs'
 import {
   builtins,
   entryFiles,
@@ -80,6 +80,7 @@ const commonJs = {
   input: { ...LIBRARIES, ...ADAPTERS, ...PROGRAMS, 'web/built': '#built' },
   plugins: [
     builtPage(),
+    browserEntries(),
     typeScript({ version }),
     builtins(),
     nodeChunks(),

@@ -10,12 +10,9 @@ import ts from 'typescript'
 const isCheck = process.argv.includes('--check')
 const { paths } = ts.readConfigFile('tsconfig.json', ts.sys.readFile).config.compilerOptions
 const { exports } = JSON.parse(readFileSync('package.json', 'utf8'))
-const entries = [
-  ...Object.entries(exports).flatMap(([path, { types }]) =>
-    types === undefined ? [] : [[path.slice(2).replace('/', '-') || 'lyre', declarationsOf(path)]],
-  ),
-  ['browser', resolve('dist-types/web/client/index.d.ts')],
-]
+const entries = Object.entries(exports).flatMap(([path, { types }]) =>
+  types === undefined ? [] : [[path.slice(2).replace('/', '-') || 'lyre', declarationsOf(path)]],
+)
 const temporary = mkdtempSync(join(tmpdir(), 'lyre-api-'))
 
 /** As tsc has written them, because the bundled ones number the names that several files have. */

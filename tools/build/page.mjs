@@ -15,6 +15,31 @@ export function builtPage() {
   }
 }
 
+/** Writes the ES modules that users bundle into their pages. They share one copy of the client. */
+export function browserEntries() {
+  const compile = (name, options) =>
+    buildSync({
+      entryPoints: [`web/client/${name}.ts`],
+      format: 'esm',
+      write: false,
+      target: BROWSERS,
+      ...options,
+    }).outputFiles[0].text
+
+  return {
+    name: 'browser-entries',
+    generateBundle() {
+      const emit = (name, source) =>
+        this.emitFile({ type: 'asset', fileName: `web/client/${name}`, source })
+      // The URL of a user's bundle does not say where the server is.
+      const define = { 'import.meta.url': '""' }
+      emit('index.mjs', compile('index', { bundle: true, external: ['eventemitter3'], define }))
+      emit('index.d.mts', "export * from './index.js'\n")
+      emit('services.mjs', compile('services').replaceAll('./index.ts', './index.mjs'))
+    },
+  }
+}
+
 function buildPage() {
   const inputs = []
   const bundle = (options) => {

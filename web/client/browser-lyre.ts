@@ -36,15 +36,19 @@ export interface JoinOptions {
   readonly groups?: readonly string[] | undefined
 }
 
+/** Whether a tab reaches its server. */
+export interface ConnectionState {
+  readonly isConnected: boolean
+  /** Why the server has refused the tab for good. */
+  readonly refusal: string | undefined
+}
+
 /** The events of a node, plus `overrun` and `connection`. */
 export type BrowserEvents = Omit<LyreEvents, 'start'> & {
   /** A message was too large for a tab. */
   overrun: (event: OverrunEvent) => void
   /** The connection to the server broke or came back. With a `refusal`, it stays broken and the node stops. */
-  connection: (event: {
-    readonly isConnected: boolean
-    readonly refusal: string | undefined
-  }) => void
+  connection: (event: ConnectionState) => void
 }
 
 /** For each BrowserLyre, an adapter with the clock that warnOfUnknownOptions() needs and BrowserLyre does not expose. */
@@ -80,7 +84,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
   }
   /** Events from the server, buffered until the caller of join() has added its handlers. */
   #early: TabLine[] | undefined = []
-  #isConnected = true
+  #state: ConnectionState = { isConnected: true, refusal: undefined }
   #stopped: Promise<void> | undefined
 
   private constructor(options: JoinOptions) {
@@ -104,6 +108,11 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
   static async join(options: JoinOptions = {}): Promise<BrowserLyre> {
     if (typeof options !== 'object' || !Array.isArray(options.groups ?? [])) {
       throw new UsageError("join() takes options such as { name: 'ada', groups: ['CHAT'] }")
+    }
+    if (typeof location === 'undefined') {
+      throw new UsageError(
+        "join() needs a browser: call it in useEffect() or onMounted(), or use startLyre() of 'lyre' on a server",
+      )
     }
     const lyre = new BrowserLyre(options)
     try {
@@ -134,6 +143,11 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
   /** Whether the server refuses to send, set, call and serve for this tab. */
   get isReadOnly(): boolean {
     return this.#self.isReadOnly
+  }
+
+  /** The current state of the connection. A tab that has stopped is not connected. */
+  get connection(): ConnectionState {
+    return this.#state
   }
 
   async join(group: string): Promise<void> {
@@ -230,6 +244,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
       new CallError('stop', 'this node stopped before the call was answered'),
     )
     await this.#connection.close()
+    this.#state = { ...this.#state, isConnected: false }
     for (const line of this.#peerTable.exitLines('stop')) this.#read(line)
     this.#emitEvent({ type: 'stop' })
     for (const stream of this.#streams) stream.end()
@@ -260,8 +275,8 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
 
   #setStatus(isConnected: boolean, refusal: string | undefined): void {
     if (refusal !== undefined) void this.stop()
-    else if (isConnected === this.#isConnected || this.#stopped) return
-    this.#isConnected = isConnected
+    else if (isConnected === this.#state.isConnected || this.#stopped) return
+    this.#state = { isConnected, refusal }
     this.emit('connection', { isConnected, refusal })
   }
 

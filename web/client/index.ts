@@ -1,4 +1,4 @@
-// Exports of '/lyre.js': a browser tab as a peer.
+// Exports of 'lyre/browser' and '/lyre.js': a browser tab as a peer.
 
 import { copyOptions } from '../../src/base/copy-options.ts'
 import { UsageError } from '../../src/errors.ts'
@@ -31,8 +31,12 @@ export { CallError } from '../../src/libraries/services/errors.ts'
 export { methodOf } from '../../src/libraries/services/remote-proxy.ts'
 export { defineService, inferService, service } from '../../src/libraries/services/service.ts'
 export { type LyreEvent, text } from '../../src/node/reporting/events.ts'
-export type { BrowserEvents, BrowserLyre, JoinOptions } from './browser-lyre.ts'
+export type { TypedValue, TypedValueEvent } from '../../src/node/typed-values.ts'
+export type { BrowserEvents, BrowserLyre, ConnectionState, JoinOptions } from './browser-lyre.ts'
 export { type BrowserMap, openMap } from './browser-map.ts'
+export { type BrowserValues, typedValues } from './browser-values.ts'
+export type { Store } from './store.ts'
+export { connectionStore, mapStore, valueStore } from './tab-stores.ts'
 
 const ALL_OPTIONS = { timeoutMs: true, findMs: true, signal: true }
 

@@ -1,15 +1,26 @@
 // Where the server of a tab is, and its token. A proxy may put several servers below paths of one site.
 
-/** The server's root URL, with a trailing slash. Derived from this script's URL, which is `lyre.js` or a file in `lyre/`. */
-export const ROOT: URL = new URL(
-  /\/lyre\.js([?#]|$)/.test(import.meta.url) ? './' : '../',
-  import.meta.url,
-)
+/** The server's root URL, with a trailing slash. Frameworks also load this without a page. */
+export const ROOT: URL = findRoot(import.meta.url, globalThis.location?.href ?? 'file:///')
 // fetch() refuses a URL with a password. The browser remembers the password anyway.
 ROOT.username = ROOT.password = ''
 
 /** The token that this page has used last. */
 let usedToken: string | undefined
+
+/**
+ * @param script the URL of `lyre.js` or of a file in `lyre/`. It is empty in a user's bundle.
+ * @param page lies below `app/` of the server, or else on a site that forwards `/lyre/` to it.
+ */
+export function findRoot(script: string, page: string): URL {
+  if (script !== '') return new URL(/\/lyre\.js([?#]|$)/.test(script) ? './' : '../', script)
+
+  const root = new URL(page)
+  root.pathname = /^.*\/(?=app\/)/.exec(root.pathname)?.[0] ?? '/'
+  root.search = ''
+  root.hash = ''
+  return root
+}
 
 /** A name in the storage of the browser that no other server of the site uses. */
 export function storageKey(name: string): string {
