@@ -1,7 +1,8 @@
 // Tells esbuild which modules come from the simulated process.
 
+import { realpathSync, statSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
-import { basename, dirname } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import type { OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from 'esbuild'
 import type { InstalledApp } from '../installed-app.ts'
 import type { Project } from '../project-paths.ts'
@@ -15,6 +16,7 @@ import { type SpecialFiles, VIRTUAL, VirtualModules } from './virtual-modules.ts
 const LYRE = /^lyre($|\/(?!yjs$|automerge$|package\.json$))/
 /** Matches the adapter files. They import errors from Lyre's main entry point by a relative path, which has to resolve to `lyre`. */
 const ADAPTER_FILE = /[\\/]services[\\/]documents[\\/](yjs|automerge)\.mjs$/
+const RELATIVE_SCRIPT = /^\.\.?\/.*\.[cm]?js$/
 /** Marks the plugin's own calls of build.resolve(), so that it does not handle them recursively. */
 const ASKED = Symbol('asked')
 /** The suffix of a file that its own mock imports, so that it is not replaced there. */
@@ -103,7 +105,7 @@ async function resolve(
   args: OnResolveArgs,
   context: Context,
 ): Promise<OnResolveResult | undefined> {
-  const { path, kind, importer, resolveDir } = args
+  const { path, kind, importer } = args
   const { project, imported, virtual, keys, mocks } = context
   if (args.pluginData === ASKED) return undefined
   if (virtual.texts.has(path)) return { path, namespace: VIRTUAL }
@@ -121,27 +123,38 @@ async function resolve(
     imported.modules.add(name)
     return virtual.fromLoader('module', name)
   }
-  const found = await build.resolve(path, { kind, importer, resolveDir, pluginData: ASKED })
-  if (found.errors.length > 0) return resolveAbsent(args, context)
-  const error = isPlainImport(args, context) ? errorOfImport(args, found.path) : undefined
+  const found = await findFile(build, args)
+  if (found === undefined) return resolveAbsent(args, context)
+  const error = isPlainImport(args, context) ? errorOfImport(args, found) : undefined
   if (error !== undefined) return virtual.failing(path, error)
-  const fileKey = keys.get(found.path)
+  const fileKey = keys.get(found)
   if (fileKey !== undefined) {
-    imported.replacedImports.set(importKey(args), found.path)
+    imported.replacedImports.set(importKey(args), found)
     return replacing(fileKey)
   }
-  const fileMock = mocks.get(found.path)
-  if (fileMock === importer) return { path: found.path, suffix: ORIGINAL }
+  const fileMock = mocks.get(found)
+  if (fileMock === importer) return { path: found, suffix: ORIGINAL }
   if (fileMock !== undefined) return { path: fileMock }
-  const json = isImport ? undefined : diskPathOf(project, found.path)
+  const json = isImport ? undefined : diskPathOf(project, found)
   if (json !== undefined) {
     imported.requiredJson.add(json)
     // Mark the file as external, so that each require() of it goes to the simulated process and respects `require.cache`.
     return { path: json, external: true }
   }
-  return found.path.endsWith('.node')
-    ? virtual.fromLoader('addon', basename(found.path))
-    : undefined
+  return found.endsWith('.node') ? virtual.fromLoader('addon', basename(found)) : undefined
+}
+
+/** The real path of an imported file, if there is one. */
+async function findFile(build: PluginBuild, args: OnResolveArgs): Promise<string | undefined> {
+  const { path, kind, importer, resolveDir } = args
+  // build.resolve() is slow, and a package such as Zod has hundreds of these imports.
+  if (RELATIVE_SCRIPT.test(path) && importer.includes('node_modules')) {
+    const file = join(resolveDir, path)
+    if (statSync(file, { throwIfNoEntry: false })?.isFile()) return realpathSync(file)
+  }
+
+  const found = await build.resolve(path, { kind, importer, resolveDir, pluginData: ASKED })
+  return found.errors.length === 0 ? found.path : undefined
 }
 
 /** Resolves a missing module to one that fails only when it is loaded, because packages probe for optional dependencies. */
