@@ -49,7 +49,7 @@ slow_tests() {
   find test tools -name node_modules -prune -o -name '*.slow.test.ts' -print | sort | while read -r file; do
     case $file in
       test/repo/*) owner=docs ;;
-      */memory.slow.* | */storage.slow.* | */sim/scenario.slow.*) owner=slow ;;
+      */memory.slow.* | */storage.slow.* | */sim/scenario.slow.* | */greenhouse.slow.*) owner=slow ;;
       test/sim/* | test/src/* | test/cli/subcommands/sim/* | tools/fuzz/*) owner=simulations ;;
       *) owner=slow ;;
     esac
