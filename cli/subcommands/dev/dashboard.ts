@@ -2,14 +2,14 @@
 
 import { randomBytes } from 'node:crypto'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
-import { parseArgs } from 'node:util'
+import { join } from 'node:path'
 import type { Project } from '../../../project/model.ts'
 import { createLyre, type Lyre, NetworkError } from '../../../src/index.ts'
 import { serveWeb, type WebServer } from '../../../web/server/index.ts'
 import { DEV_OWNER, dashboardPortOf, devFolderOf, devNetworkOf } from '../../shared/dev-folder.ts'
 import { asVisitor } from '../../shared/visitor-headers.ts'
 import { joinOrEvict } from '../web.ts'
+import { pageOf } from './page-files.ts'
 
 export class Dashboard {
   readonly #port: number | undefined
@@ -43,6 +43,8 @@ export class Dashboard {
     })
     await lyre.start()
 
+    // lyre/vite reads this file.
+    writeFileSync(join(devFolderOf(project), 'link'), `${this.#server.url}\n`, { mode: 0o600 })
     this.#print(`the dashboard is at ${this.#server.url}`)
     if (app !== undefined) this.#print(`your page is at ${this.#server.joinUrl}`)
   }
@@ -52,18 +54,6 @@ export class Dashboard {
     this.#server = undefined
     await this.#lyre?.stop()
   }
-}
-
-/** The first page that a program of the project serves with `lyre web --app`. */
-function pageOf({ programs, app }: Project): string | undefined {
-  for (const { kind, command, env } of programs) {
-    if (kind !== 'lyre' || command[0] !== 'web') continue
-    const options = { app: { type: 'string' } } as const
-    const { values } = parseArgs({ args: [...command], options, strict: false })
-    const page = values.app ?? env.get('LYRE_WEB_APP')
-    if (typeof page === 'string') return resolve(app, page)
-  }
-  return undefined
 }
 
 function tokenOf(project: Project): string {

@@ -16,6 +16,7 @@ import { updateDeviceList } from './device-list.ts'
 import { startProcess } from './guarded-process.ts'
 import { prepareLaunches } from './launches.ts'
 import { formatLine } from './output-lines.ts'
+import { fingerprintPrograms } from './page-files.ts'
 import { SourceChanges } from './source-changes.ts'
 import { type Sources, scanSources } from './source-files.ts'
 import { Supervisor } from './supervisor.ts'
@@ -44,6 +45,8 @@ export class DevSession {
   #listed: Project | undefined
   /** The notes of the last start. Undefined before the first one. */
   #notes: readonly string[] | undefined
+  /** The fingerprint of the running programs. Undefined if the next build has to restart them. */
+  #fingerprint: object | undefined
   #isRestartWanted = false
 
   constructor(project: Project, settings: SessionSettings, io: ProcessIo, hooks: VisitHooks) {
@@ -108,7 +111,16 @@ export class DevSession {
 
   async #restart(): Promise<void> {
     const project = this.#project
+    const fingerprint = fingerprintPrograms(project, this.#changes.sources)
+    const isSame = isDeepStrictEqual([project, fingerprint], [this.#listed, this.#fingerprint])
+    if (fingerprint !== undefined && isSame) {
+      this.#supervisor.release()
+      this.#print('the programs have not changed, and keep running')
+      return
+    }
+
     const before = this.#notes
+    this.#fingerprint = undefined
     try {
       const { launches, notes } = prepareLaunches(project, this.#settings.with ?? [], this.#io)
       if (!isDeepStrictEqual(project, this.#listed)) {
@@ -121,6 +133,7 @@ export class DevSession {
       await this.#dashboard.serve(project)
       await this.#supervisor.replace(launches)
       this.#notes = notes
+      this.#fingerprint = fingerprint
 
       for (const note of notes) if (!before?.includes(note)) this.#print(note)
       this.#print(`${project.name} has ${before ? 'restarted' : 'started'}`)
@@ -142,6 +155,7 @@ export class DevSession {
       scanMs = network.now - startedAt
     }
 
+    if (this.#isRestartWanted) this.#fingerprint = undefined
     this.#isRestartWanted = false
     if (edits.length > 0) this.#print(`changed: ${this.#formatPaths(edits)}`)
   }

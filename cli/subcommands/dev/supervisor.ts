@@ -37,7 +37,7 @@ export class Supervisor {
     return this.#isHeld ? 'starts after the next successful build' : 'starts again within 5 s'
   }
 
-  /** Starts nothing until replace(), because a running or failed build leaves broken files. */
+  /** Starts nothing until release(), because a running or failed build leaves broken files. */
   hold(): void {
     this.#isHeld = true
   }
@@ -48,6 +48,10 @@ export class Supervisor {
     await this.#end(this.names, 'SIGTERM')
 
     this.#launches = launches
+    this.release()
+  }
+
+  release(): void {
     this.#isHeld = false
     this.#startMissing()
   }
