@@ -31,6 +31,7 @@ interface WebSettings extends NodeSettings, JsonLimitSettings {
   readonly token?: string
   readonly linkFile?: string
   readonly alias?: readonly string[]
+  readonly frameOrigin?: readonly string[]
   readonly cert?: string
   readonly certKey?: string
   readonly peersMax?: number
@@ -55,6 +56,11 @@ export function declare(subcommand: Subcommand): void {
     .option(
       '--alias <url>',
       'URL of the dashboard at a proxy, or another name of this machine',
+      listed,
+    )
+    .option(
+      '--frame-origin <origin>',
+      'a site that may show the dashboard or your page in a frame (default none)',
       listed,
     )
     .option('--cert <file>', 'serve HTTPS with this certificate, as PEM', parsePath)
@@ -91,13 +97,21 @@ Examples:
 }
 
 function web(settings: WebSettings, io: ProcessIo): Promise<number> {
-  const { name = defaultName('web'), lan, listen, group, alias: aliases } = settings
+  const {
+    name = defaultName('web'),
+    lan,
+    listen,
+    group,
+    alias: aliases,
+    frameOrigin: frameOrigins,
+  } = settings
   const { app, token, peersMax, readOnly, inTheClear, cert, certKey } = settings
   const host = listen?.host ?? (lan && '0.0.0.0')
   const own = { ...settings, name, options: limitsOf(settings), isObserver: group === undefined }
   return visit(own, io, async ({ lyre, signal, output, print, printJson }) => {
     const place = { host, port: listen?.port, aliases, token, inTheClear, cert, certKey }
-    const server = await serveWeb(lyre, { ...place, app, peersMax, readOnly, room: group?.[0] })
+    const page = { app, frameOrigins, peersMax, readOnly, room: group?.[0] }
+    const server = await serveWeb(lyre, { ...place, ...page })
     try {
       if (group === undefined)
         lyre.on('join', (event) => joinOrEvict(lyre, event.peer, event.group))

@@ -86,3 +86,27 @@ t.test('the link of a sealed network leads only to a proxy with HTTPS', async (t
   await t.resolves(serveWeb(lyre, { port: 0, aliases: ['http://box.test'], inTheClear: true }))
   await t.resolves(serveWeb(lyre, { port: 0, aliases: ['https://box.test'] }))
 })
+
+t.test('only the named origins may show the dashboard or a page in a frame', async (t) => {
+  const app = t.testdir({ 'index.html': '', 'plan.svg': '' })
+  const frameOrigins = ['http://Home.test:8123/', 'https://b.test']
+  const { server, lyre } = await start(t, { app, frameOrigins })
+  const strict = await serveWeb(lyre, { port: 0, app })
+  for (const path of ['/', '/app/', '/app/plan.svg']) {
+    t.match((await ask(server, path)).policy, /ancestors http:\/\/home.test:8123 https:\/\/b.test$/)
+    t.match((await ask(strict, path)).policy, /frame-ancestors 'none'$/)
+  }
+
+  const headers = { origin: 'https://b.test', 'lyre-token': 'none' }
+  t.match(await ask(server, '/lyre/post', headers, POST), { status: 403 }, 'they get no access')
+  for (const wrong of ['*', 'home.test', 'http://*.test', 'http://a.test/b', 'http://a;b'])
+    await t.rejects(serveWeb(lyre, { port: 0, frameOrigins: [wrong] }), /--frame-origin/, wrong)
+})
+
+t.test('the files of a page also load by absolute URLs, unless Lyre has the path', async (t) => {
+  const app = t.testdir({ 'index.html': 'own', 'lyre.js': 'own', 'icon.svg': 'own', '.env': '' })
+  const { server } = await start(t, { app })
+  t.match(await ask(server, '/icon.svg'), { status: 200, body: 'own' })
+  t.match(await ask(server, '/.env'), { status: 404 })
+  for (const path of ['/', '/lyre.js']) t.not((await ask(server, path)).body, 'own')
+})

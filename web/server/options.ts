@@ -22,6 +22,11 @@ export interface ListenOptions {
    * `https://home.example/lyre/`. Links and the QR code have the first URL.
    */
   readonly aliases?: readonly string[] | undefined
+  /**
+   * The origins that may show the dashboard or your page in a frame, such as
+   * `http://homeassistant.local:8123`. Default: none.
+   */
+  readonly frameOrigins?: readonly string[] | undefined
   /** The path of a certificate with its chain, as PEM. The server then has HTTPS, and notices when the file is renewed. */
   readonly cert?: string | undefined
   /** The path of the private key of `cert`, as PEM. Default: `cert`. */
@@ -58,6 +63,9 @@ export interface WebServer extends AsyncDisposable {
 const isText = (value: unknown): value is string => typeof value === 'string' && value !== ''
 const isAlias = (value: unknown): boolean =>
   isText(value) && (isIPv6(value) || rootOf(value) !== undefined || !/\/|:\d*$/.test(value))
+/** A content security policy has no syntax for IPv6 addresses. */
+const isOrigin = (value: unknown): boolean =>
+  isText(value) && /^https?:\/\/[a-z\d.-]+(:\d+)?\/$/.test(rootOf(value)?.href ?? '')
 const isUpTo = (max: number, value: unknown): boolean =>
   Number.isInteger(value) && Number(value) >= 0 && Number(value) <= max
 
@@ -71,6 +79,10 @@ const RULES: Readonly<Record<keyof WebOptions, readonly [string, (value: unknown
   aliases: [
     'a list of names or addresses without a scheme or a port, or of URLs such as https://home.example:8443/lyre/',
     (value) => Array.isArray(value) && value.every(isAlias),
+  ],
+  frameOrigins: [
+    'a list of origins (--frame-origin) such as http://homeassistant.local:8123, without a path, a wildcard or an IPv6 address',
+    (value) => Array.isArray(value) && value.every(isOrigin),
   ],
   cert: ['the path of a file', isText],
   certKey: ['the path of a file', isText],

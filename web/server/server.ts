@@ -73,7 +73,8 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
       canAct,
     }),
   })
-  const site = { tabs, posts: new PostReader(), token, app, addresses }
+  const frameOrigins = (options.frameOrigins ?? []).map((url) => new URL(url).origin)
+  const site = { tabs, posts: new PostReader(), token, app, addresses, frameOrigins }
   listener.server.on('request', (request, response) => void answer(site, request, response))
   let closed: Promise<void> | undefined
   const close = (): Promise<void> => {

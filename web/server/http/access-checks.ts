@@ -37,7 +37,7 @@ function isOwnOrigin(origin: string, host: string, { roots, aliasNames }: Addres
   return aliasNames.includes(name) && !host.startsWith(`${name}:`)
 }
 
-function nameOf(authority: string): string {
+export function nameOf(authority: string): string {
   return authority.replace(/:\d+$/, '')
 }
 

@@ -13,6 +13,8 @@ import { headersOf, isHtml, isSource } from './page-files-and-headers.ts'
 
 /** Where the pages of the user are. */
 export const APP_PATH = '/app/'
+export const UNKNOWN_PATH =
+  'there is no such page. Below the path of a proxy, give the server its URL in aliases (--alias URL)'
 /** Larger scripts and JSON files are streamed without conversion to UTF-8, because they come from tools that write UTF-8 anyway. */
 const SOURCE_BYTES_MAX = 4_194_304
 
@@ -31,18 +33,20 @@ export async function findApp(path: string): Promise<string> {
 
 /**
  * Answers a request for a file of the user.
- * @param app a result of findApp(). @param path begins with `APP_PATH`, or is that without its last slash.
+ * @param app a result of findApp().
+ * @param path may lack `APP_PATH`, because the templates of bundlers use URLs such as `/icon.svg`.
  * @throws Refusal if there is no such file.
  */
 export async function serveAppFile(
-  app: string,
+  { app, frameOrigins }: { readonly app: string; readonly frameOrigins: readonly string[] },
   path: string,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const found = await openFile(app, path).catch(() => {
+  const isInApp = `${path}/`.startsWith(APP_PATH)
+  const found = await openFile(app, isInApp ? path : APP_PATH + path.slice(1)).catch(() => {
     // Every failure becomes the same 404, so that clients learn nothing about the file system.
-    throw new Refusal(404, 'there is no such page')
+    throw new Refusal(404, isInApp ? 'there is no such page' : UNKNOWN_PATH)
   })
   if (found === 'folder') {
     // Redirect to a relative location, so that it also works behind a proxy that adds a path prefix.
@@ -51,9 +55,9 @@ export async function serveAppFile(
     return
   }
   try {
-    if (!isHtml(found.name)) return await streamFile(found, request, response)
+    if (!isHtml(found.name)) return await streamFile(found, frameOrigins, request, response)
     const html = toUtf8(await found.handle.readFile())
-    response.writeHead(200, headersOf('app', found.name, String(html))).end(html)
+    response.writeHead(200, headersOf('app', found.name, frameOrigins, String(html))).end(html)
   } finally {
     await found.handle.close()
   }
@@ -88,11 +92,12 @@ async function fileOf(given: string, name: string): Promise<string> {
 /** Sends a file with an ETag. Browsers may cache it, but must revalidate it on each use. */
 async function streamFile(
   { name, handle, stats: { size, mtimeMs, ctimeMs } }: OpenFile,
+  frameOrigins: readonly string[],
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   const etag = `"${size}-${mtimeMs}-${ctimeMs}"`
-  const own = { ...headersOf('app', name), etag, 'cache-control': 'no-cache' }
+  const own = { ...headersOf('app', name, frameOrigins), etag, 'cache-control': 'no-cache' }
   const known = request.headers['if-none-match']
   // A proxy that compresses puts W/ before the tag.
   if (known === '*' || known?.includes(etag)) return void response.writeHead(304, own).end()

@@ -7,7 +7,7 @@ import type { Socket } from 'node:net'
 import { NetworkError } from '../../../src/errors.ts'
 import type { Certificate } from './certificate.ts'
 
-const PORT = 5680
+export const DEFAULT_PORT = 5680
 const CONNECTIONS_MAX = 2_048
 /** The first byte of a client that speaks TLS. */
 const TLS_HANDSHAKE = 0x16
@@ -30,12 +30,12 @@ export async function listen(
   const server = certificate === undefined ? createServer() : createTlsServer(certificate)
   server.maxConnections = CONNECTIONS_MAX
   try {
-    await once(server.listen({ host, port: port ?? PORT }), 'listening')
+    await once(server.listen({ host, port: port ?? DEFAULT_PORT }), 'listening')
   } catch (cause) {
     if (port === undefined && (cause as NodeJS.ErrnoException).code === 'EADDRINUSE')
       return listen(host, 0, certificate)
     throw new NetworkError(
-      `the page cannot be served at ${host}:${port ?? PORT}: choose another address or port`,
+      `the page cannot be served at ${host}:${port ?? DEFAULT_PORT}: choose another address or port`,
       { cause },
     )
   }

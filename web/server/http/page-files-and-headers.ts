@@ -14,7 +14,7 @@ const MORE_TYPES: ReadonlyMap<string, string> = new Map([
   ['.mkv', 'video/x-matroska'],
 ])
 
-const NEVER = "object-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+const NEVER = "object-src 'none'; base-uri 'none'; form-action 'none'"
 
 /** The content security policies. `hashes` allows only the file's own inline scripts, not any in markup from peers. */
 const POLICIES = {
@@ -36,11 +36,14 @@ const POLICIES = {
 export type Headers = Readonly<Record<string, string>>
 
 /** A file of Lyre's page with its headers, if there is one at this path. */
-export function builtFile(path: string): { headers: Headers; body: string } | undefined {
+export function builtFile(
+  path: string,
+  frameOrigins: readonly string[],
+): { headers: Headers; body: string } | undefined {
   const name = path === '/' ? '/index.html' : path
   if (!Object.hasOwn(FILES, name)) return undefined
   const body = FILES[name] as string
-  return { headers: headersOf('lyre', name, isHtml(name) ? body : ''), body }
+  return { headers: headersOf('lyre', name, frameOrigins, isHtml(name) ? body : ''), body }
 }
 
 /** Whether headersOf() needs the text of a file. */
@@ -54,16 +57,22 @@ export function isSource(name: string): boolean {
 }
 
 /** The type and the policy of a file. @param html the text of the file if it is HTML. */
-export function headersOf(owner: keyof typeof POLICIES, name: string, html = ''): Headers {
+export function headersOf(
+  owner: keyof typeof POLICIES,
+  name: string,
+  frameOrigins: readonly string[],
+  html = '',
+): Headers {
   const blocks = html
     .replace(/\r\n?/g, '\n')
     .matchAll(/<!--.*?-->|<(script|style)\b[^>]*>(.*?)<\/\1/gis)
   const hashes = [...blocks]
     .filter(([, tag, text]) => tag?.toLowerCase() === 'script' && text !== '')
     .map(([, , text = '']) => ` 'sha256-${createHash('sha256').update(text).digest('base64')}'`)
+  const ancestors = frameOrigins.join(' ') || "'none'"
   return {
     'content-type': typeOf(name),
-    'content-security-policy': POLICIES[owner](hashes.join('')),
+    'content-security-policy': `${POLICIES[owner](hashes.join(''))}; frame-ancestors ${ancestors}`,
   }
 }
 

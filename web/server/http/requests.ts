@@ -14,7 +14,7 @@ import { Refusal } from '../http-error.ts'
 import type { Tabs } from '../tabs/tabs.ts'
 import { checkDirect, checkHost, checkOrigin, checkToken, tokenOf } from './access-checks.ts'
 import type { Addresses } from './addresses.ts'
-import { APP_PATH, serveAppFile } from './app-files.ts'
+import { APP_PATH, serveAppFile, UNKNOWN_PATH } from './app-files.ts'
 import { builtFile, type Headers } from './page-files-and-headers.ts'
 import { type PostReader, SHORT_POST_BYTES } from './post-reader.ts'
 
@@ -44,6 +44,7 @@ export interface Site {
   readonly token: string | undefined
   readonly addresses: Addresses
   readonly app: string | undefined
+  readonly frameOrigins: readonly string[]
 }
 
 /** Answers one request. It never rejects. */
@@ -98,23 +99,17 @@ async function answerTab(
 }
 
 async function answerFile(
-  { tabs, app }: Site,
+  { tabs, app, frameOrigins }: Site,
   path: string,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const built = builtFile(path)
+  const built = builtFile(path, frameOrigins)
   if (built !== undefined) response.writeHead(200, built.headers).end(built.body)
   else if (path.startsWith(`/${DOWNLOAD_PATH}`))
     await tabs.downloads.answer(path.slice(DOWNLOAD_PATH.length + 1), request, response)
-  else if (app !== undefined && `${path}/`.startsWith(APP_PATH))
-    await serveAppFile(app, path, request, response)
-  else {
-    throw new Refusal(
-      404,
-      'there is no such page. Below the path of a proxy, give the server its URL in aliases (--alias URL)',
-    )
-  }
+  else if (app !== undefined) await serveAppFile({ app, frameOrigins }, path, request, response)
+  else throw new Refusal(404, UNKNOWN_PATH)
 }
 
 /**
