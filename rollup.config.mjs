@@ -33,6 +33,7 @@ const LIBRARIES = {
   'src/zeromq/index': 'src/libraries/zeromq/index.ts',
   'src/zeromq/v5-compat/index': 'src/libraries/zeromq/v5-compat/index.ts',
   'src/web/index': 'web/server/index.ts',
+  'web/vite/index': 'web/server/vite/index.ts',
   'protocol/index': 'protocol/index.ts',
   'sim/index': 'sim/index.ts',
 }

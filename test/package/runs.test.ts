@@ -29,6 +29,7 @@ const ENTRIES = [
   'lyre/devices',
   'lyre/mqtt',
   'lyre/web',
+  'lyre/vite',
   'lyre/sim',
 ]
 

@@ -269,6 +269,7 @@ t.test('each value that require() returns has a type', async (t) => {
     'lyre/mqtt',
     'lyre/zeromq',
     'lyre/web',
+    'lyre/vite',
     'lyre/sim',
   ]) {
     const keys = `console.log(JSON.stringify(Object.keys(require('${entry}'))))`

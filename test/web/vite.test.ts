@@ -1,0 +1,76 @@
+/** The plugin in a plain HTTP server. test/browser/vite.test.ts has a real Vite. */
+
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { join } from 'node:path'
+import t, { type Test } from 'tap'
+import { translateHeaders } from '../../web/server/vite/forward.ts'
+import { lyre } from '../../web/server/vite/index.ts'
+import { findLink } from '../../web/server/vite/server-link.ts'
+import { ask, POST, start, TOKEN } from '../support/web-requests.ts'
+
+async function startVite(t: Test, link: string) {
+  const handlers = []
+  const warnings: string[] = []
+  lyre({ server: link }).configureServer({
+    config: { logger: { warn: (text: string) => warnings.push(text) } },
+    middlewares: { use: (handle) => handlers.push(handle) },
+    printUrls() {},
+  })
+
+  const http = createServer((request, response) => {
+    const rest = [...handlers, () => response.end('Vite')]
+    const next = () => rest.shift()(request, response, next)
+    next()
+  })
+  await once(http.listen(0, '127.0.0.1'), 'listening')
+  t.teardown(() => http.close())
+  return { port: http.address().port, warnings }
+}
+
+t.test('the checks of token, origin and host apply behind Vite', async (t) => {
+  const { server } = await start(t, { token: TOKEN })
+  const vite = await startVite(t, server.url)
+  const own = { host: 'localhost:5173', origin: 'http://localhost:5173', 'lyre-token': TOKEN }
+  for (const [changes, status] of [
+    [{}, 200],
+    [{ 'lyre-token': 'none' }, 401],
+    [{ origin: 'http://localhost:5174' }, 403],
+    [{ host: 'other.test', origin: 'http://other.test' }, 403],
+  ])
+    t.match(await ask(vite, '/lyre/post', { ...own, ...changes }, POST), { status })
+
+  t.match(vite.warnings, [`#token=${TOKEN}`])
+  t.match(await ask(vite, '/%2Elyre/dev-lyre/token'), { status: 403 })
+  t.match(await ask(vite, '/lyre/shared.ts'), { body: 'Vite' })
+})
+
+t.test('a request from another machine is marked, so that it needs a token', async (t) => {
+  const socket = { localAddress: '192.0.2.1', remoteAddress: '192.0.2.2' }
+  const headers = { host: '192.0.2.1:5173' }
+  t.same(translateHeaders({ socket, headers }, new URL('http://127.0.0.1:1')), {
+    host: '127.0.0.1:1',
+    'x-forwarded-for': '192.0.2.2',
+  })
+})
+
+t.test('a server that is away is reported once', async (t) => {
+  const { server } = await start(t)
+  const vite = await startVite(t, server.url)
+  await server.close()
+  for (const path of ['/lyre/worker.js', '/lyre/events'])
+    t.match(await ask(vite, path), { status: 502 })
+  t.match(vite.warnings.join('\n'), /^lyre: cannot reach .* start lyre dev.*$/)
+})
+
+t.test('the link is that of lyre dev in the project, or else that of lyre web', async (t) => {
+  const link = `http://127.0.0.1:5701/#token=${TOKEN}`
+  const page = { 'package-lock.json': '' }
+  const folder = t.testdir({
+    used: { 'lyre.jsonc': '', '.lyre': { 'dev-lyre': { link } }, page },
+    fresh: { 'lyre.jsonc': '' },
+  })
+  t.equal(findLink(join(folder, 'used/page')).href, link)
+  t.equal(findLink(join(folder, 'fresh')).href, 'http://127.0.0.1:5680/')
+  t.throws(() => lyre({ server: 'localhost:5680' }), /the link that lyre web prints/)
+})

@@ -1,0 +1,110 @@
+/**
+ * Connects a page under Vite's development server to `lyre dev` or `lyre web`.
+ * @module lyre/vite
+ */
+
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { unescape as decodePercents } from 'node:querystring'
+import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
+import { forward } from './forward.ts'
+import { findLink, parseLink } from './server-link.ts'
+
+/** Other paths stay with Vite, because a project may have a folder `lyre`. */
+const TAB_PATH = /^\/(lyre\/(events|post|goodbye|worker\.js)(\?.*)?)$/
+
+/** The options of lyre(). */
+export interface ViteOptions {
+  /**
+   * The link that `lyre web` prints. Default: that of `lyre dev` if it has run in this project,
+   * or else `http://127.0.0.1:5680/`.
+   */
+  readonly server?: string | undefined
+}
+
+/** The parts of Vite's server that the plugin uses, so that Lyre does not depend on Vite. */
+interface ViteServer {
+  readonly config: { readonly root: string; readonly logger: { warn(text: string): void } }
+  readonly middlewares: {
+    use(
+      handle: (request: IncomingMessage, response: ServerResponse, next: () => void) => void,
+    ): void
+  }
+  readonly resolvedUrls: { local: string[]; network: string[] } | null
+  printUrls(): void
+}
+
+/**
+ * The plugin for `plugins` in the configuration of Vite.
+ * @throws UsageError if an option is wrong.
+ */
+export function lyre(options: ViteOptions = {}): { readonly name: string } {
+  refuseUnknownOptions('lyre()', options, { server: true })
+  const given = options.server === undefined ? undefined : parseLink(options.server)
+  const configure = (vite: ViteServer): void => {
+    // Looked up for each request, because `lyre dev` may start later or get another port.
+    const currentLink = (): URL => given ?? findLink(vite.config.root)
+    hideDevFolder(vite)
+    forwardTabs(vite, currentLink)
+    printUrlsWithToken(vite, currentLink)
+  }
+
+  const plugin = {
+    name: 'lyre',
+    // Relative URLs also work if a proxy serves the built page below a path.
+    config: ({ base = './' }: { base?: string }) => ({ base }),
+    configureServer: configure,
+    configurePreviewServer: configure,
+  }
+  return plugin
+}
+
+/** Vite serves all files of a project, which would include the token and keys of `lyre dev`. */
+function hideDevFolder({ middlewares }: ViteServer): void {
+  middlewares.use(({ url = '' }, response, next) => {
+    if (/[\\/]\.lyre[\\/]/i.test(decodePercents(url))) response.writeHead(403).end()
+    else next()
+  })
+}
+
+function forwardTabs(vite: ViteServer, currentLink: () => URL): void {
+  // Tabs retry twice a second, so each problem is reported only once.
+  let reported: string | undefined
+  const report = (problem: string | undefined): void => {
+    if (problem !== undefined && problem !== reported) vite.config.logger.warn(`lyre: ${problem}`)
+    reported = problem
+  }
+
+  vite.middlewares.use(async (request, response, next) => {
+    const path = TAB_PATH.exec(request.url ?? '')?.[1]
+    if (path === undefined) return next()
+
+    const link = currentLink()
+    try {
+      const status = await forward(request, response, new URL(path, link))
+      const page = `${vite.resolvedUrls?.local[0] ?? ''}${link.hash || '#token=TOKEN'}`
+      report(
+        status === 401 ? `the page needs the token of ${link.origin}: open ${page}` : undefined,
+      )
+    } catch (error) {
+      if (response.destroyed) return
+      response.writeHead(502).end()
+      report(
+        `cannot reach ${link.origin} (${(error as NodeJS.ErrnoException).code}): start lyre dev or lyre web, or pass its link as lyre({ server })`,
+      )
+    }
+  })
+}
+
+/** The token stands only in the terminal, because everyone who reaches Vite can read the page. */
+function printUrlsWithToken(vite: ViteServer, currentLink: () => URL): void {
+  const print = vite.printUrls.bind(vite)
+  vite.printUrls = (): void => {
+    const urls = vite.resolvedUrls ?? { local: [], network: [] }
+    const { local, network } = urls
+    const { hash } = currentLink()
+    urls.local = local.map((url) => url + hash)
+    urls.network = network.map((url) => url + hash)
+    print()
+    Object.assign(urls, { local, network })
+  }
+}
