@@ -34,6 +34,7 @@ export function browserEntries() {
       // The URL of a user's bundle does not say where the server is.
       const define = { 'import.meta.url': '""' }
       emit('index.mjs', compile('index', { bundle: true, external: ['eventemitter3'], define }))
+      emit('index.js', "module.exports = require('./index.mjs')\n")
       emit('index.d.mts', "export * from './index.js'\n")
       emit('services.mjs', compile('services').replaceAll('./index.ts', './index.mjs'))
     },

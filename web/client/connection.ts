@@ -18,6 +18,7 @@ import { SILENCE_MS, type StreamMessage } from './event-reader.ts'
 import { listen } from './event-subscription.ts'
 import { ServerClock } from './server-clock.ts'
 import { findToken, ROOT } from './server-url-and-token.ts'
+import { checkServerVersion } from './server-version.ts'
 
 const COMMANDS_MAX = 100_000
 /** The character limit for batching commands into a post. Posts double as heartbeats, and a closing tab can send at most 64 KiB. */
@@ -206,8 +207,12 @@ export class Connection {
     const response = await this.#fetch(batch, false)
     const text = await response.text()
     if (session !== this.#session || this.#stream === '') return
-    if (response.status === 413) this.#dropLongest(batch)
-    else if (!response.headers.has(SERVER_HEADER)) this.#break(undefined)
+
+    const versions = response.headers.get(SERVER_HEADER)
+    const mismatch = versions && checkServerVersion(versions)
+    if (mismatch) this.#break(mismatch)
+    else if (response.status === 413) this.#dropLongest(batch)
+    else if (versions === null) this.#break(undefined)
     else if (response.status === 410) this.#beginAgain()
     else if (!response.ok) this.#break(response.status < 500 ? text : undefined)
     else {

@@ -21,7 +21,8 @@ import type {
 } from '../../src/libraries/services/service.ts'
 import { READ_ONLY } from '../shared/tab-protocol.ts'
 import { BrowserLyre, type JoinOptions, warnInTab } from './browser-lyre.ts'
-import { callsOf } from './tab-calls.ts'
+import { ROOT } from './server-url-and-token.ts'
+import { callsOf, type TabCalls } from './tab-calls.ts'
 
 export type { Peer } from '../../protocol/peers/peer-record.ts'
 export type { PeerValue } from '../../protocol/values/peer-values.ts'
@@ -38,6 +39,7 @@ export { type BrowserValues, typedValues } from './browser-values.ts'
 export type { Store } from './store.ts'
 export { connectionStore, mapStore, valueStore } from './tab-stores.ts'
 
+const JOIN_WARNING_MS = 10_000
 const ALL_OPTIONS = { timeoutMs: true, findMs: true, signal: true }
 
 /**
@@ -45,7 +47,9 @@ const ALL_OPTIONS = { timeoutMs: true, findMs: true, signal: true }
  * @throws UsageError if an option is wrong, or if the server refuses.
  */
 export function join(options?: JoinOptions): Promise<BrowserLyre> {
-  return BrowserLyre.join(options)
+  const warning = `join() still waits for ${ROOT}lyre/: start or upgrade Lyre's server, or forward that path to it`
+  const timer = setTimeout(() => console.warn(warning), JOIN_WARNING_MS)
+  return BrowserLyre.join(options).finally(() => clearTimeout(timer))
 }
 
 /** Returns the methods of a service. Each call goes to `peer`, or to the least busy one that serves it. */
@@ -57,9 +61,11 @@ export function use<Methods extends object>(
   warnInTab(lyre, 'use()', options, { peer: true, ...ALL_OPTIONS })
   // Forward only the known options, because the node on the server would warn of the unknown ones again.
   const { peer, timeoutMs, findMs, signal } = options
-  return callsOf
-    .get(lyre)!
-    .remote(service, { peer, timeoutMs, findMs, signal }, false) as Remote<Methods>
+  return callsOfTab(lyre).remote(
+    service,
+    { peer, timeoutMs, findMs, signal },
+    false,
+  ) as Remote<Methods>
 }
 
 /** Like use(), with a reply from each peer that serves the service. */
@@ -70,9 +76,11 @@ export function all<Methods extends object>(
 ): RemoteOfAll<Methods> {
   warnInTab(lyre, 'all()', options, ALL_OPTIONS)
   const { timeoutMs, findMs, signal } = options
-  return callsOf
-    .get(lyre)!
-    .remote(service, { timeoutMs, findMs, signal }, true) as RemoteOfAll<Methods>
+  return callsOfTab(lyre).remote(
+    service,
+    { timeoutMs, findMs, signal },
+    true,
+  ) as RemoteOfAll<Methods>
 }
 
 /**
@@ -103,7 +111,7 @@ export function serve(
   if (lyre.isReadOnly) throw new UsageError(READ_ONLY)
   warnInTab(lyre, 'serve()', options, { onError: true })
   const { onError } = copyOptions(options, { onError: true })
-  return callsOf.get(lyre)!.serve({ service, handlers, onError, contexts })
+  return callsOfTab(lyre).serve({ service, handlers, onError, contexts })
 }
 
 /**
@@ -115,6 +123,15 @@ export function callContext(): CallContext {
   if (context !== undefined) return context
   throw new UsageError(
     'in a tab, callContext() works only in a handler of defineService(), before its first await',
+  )
+}
+
+function callsOfTab(lyre: BrowserLyre): TabCalls {
+  const calls = callsOf.get(lyre)
+  if (calls !== undefined) return calls
+  throw new UsageError(
+    'in a page, services take the result of await join() of the same copy of Lyre. ' +
+      "If this bundle is for Node.js, give the bundler the condition 'node'",
   )
 }
 

@@ -10,6 +10,10 @@ export const GOODBYE_PATH = '/lyre/goodbye'
 export const TOKEN_HEADER = 'lyre-token'
 /** Only responses of the server have this header. Error pages and login pages of a proxy lack it. */
 export const SERVER_HEADER = 'lyre-server'
+/** Raise it when the client begins to rely on something new of the server. */
+export const TAB_VERSION = 1
+/** The value of `SERVER_HEADER`: the oldest and the newest version that the server serves. */
+export const SERVED_VERSIONS = `0-${TAB_VERSION}`
 /** The interval of the server's heartbeats (beats), which tabs answer with a post. */
 export const BEAT_MS = 1_000
 /** The most characters of the commands in one post. */

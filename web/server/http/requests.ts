@@ -7,6 +7,7 @@ import {
   EVENTS_PATH,
   GOODBYE_PATH,
   POST_PATH,
+  SERVED_VERSIONS,
   SERVER_HEADER,
   type TabPost,
 } from '../../shared/tab-protocol.ts'
@@ -34,7 +35,7 @@ const HEADERS: Headers = {
   'cross-origin-resource-policy': 'same-origin',
   'referrer-policy': 'same-origin',
   'x-content-type-options': 'nosniff',
-  [SERVER_HEADER]: 'yes',
+  [SERVER_HEADER]: SERVED_VERSIONS,
 }
 
 /** What a server serves, and to whom. */
