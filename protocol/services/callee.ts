@@ -16,6 +16,7 @@ import {
   OPEN_CALLS_MAX,
   SMALL_CALL_BYTES,
 } from './calls.ts'
+import { DeadlineGate, type TimedCall } from './deadlines.ts'
 import { MethodLocks } from './method-locks.ts'
 import { REMEMBERED_MS, RememberedCalls } from './remembered-calls.ts'
 
@@ -29,7 +30,7 @@ const CALLER_BYTES_MIN = 262_144
 const ABANDONED_MS = 10_000
 
 /** A call that another node made. */
-export class IncomingCall {
+export class IncomingCall implements TimedCall {
   readonly uuid: Uuid
   readonly id: number
   readonly service: string
@@ -39,6 +40,8 @@ export class IncomingCall {
   /** Whether its caller accepts exact results, which keep types beyond JSON (calls.md 5). */
   readonly isExact: boolean
   readonly memoryBytes: number
+  startBy: number | undefined
+  expiresAt = Number.POSITIVE_INFINITY
   isRunning = false
   /** Whether next() has returned the call, but its handler is still waiting for a validator. */
   isHeld = false
@@ -106,6 +109,11 @@ export class Callee {
   readonly #services = new Map<string, ReadonlySet<string>>()
   readonly #callers = new Map<Uuid, CallerRecord>()
   readonly #arrived = new Queue<IncomingCall>()
+  readonly #gate = new DeadlineGate<IncomingCall>({
+    probe: (call, now) =>
+      this.#send(call, encodeCallMessage({ type: 'probe', id: call.id, sentAt: Math.floor(now) })),
+    pass: (call) => this.#arrived.push(call),
+  })
   readonly #methodLocks = new MethodLocks<IncomingCall>()
   /** Running calls that no caller waits for, with the time to forget each. An undefined time is set by the next handleTimeout(). */
   readonly #orphans = new Map<IncomingCall, number | undefined>()
@@ -169,14 +177,19 @@ export class Callee {
   }
 
   /** @param memoryBytes of a call, as measureCallMessage() finds it. */
-  handleMessage(uuid: Uuid, message: CallerMessage, memoryBytes = 0): void {
+  handleMessage(uuid: Uuid, message: CallerMessage, memoryBytes = 0, now = 0): void {
+    if (message.type === 'deadline') {
+      this.#gate.handleDeadline(uuid, message)
+      return
+    }
     if (message.type === 'call') {
-      this.#handleCall(new IncomingCall(uuid, message, memoryBytes))
+      this.#handleCall(new IncomingCall(uuid, message, memoryBytes), now)
       return
     }
     const call = this.#callers.get(uuid)?.calls.get(message.id)
     if (call === undefined || call.isAborted) return
     if (message.type === 'cancel') this.#abort(call)
+    else if (message.type === 'confirm') call.startBy = message.startBy
     else {
       call.credit = Math.min(call.credit + message.count, CREDIT_VALUES)
       for (let left = Math.min(message.count, CREDIT_VALUES); left > 0; left--) {
@@ -184,6 +197,7 @@ export class Callee {
       }
       this.#handlers.resume(call)
     }
+    this.#gate.release(uuid, now)
   }
 
   /** A peer has exited. Its running idempotent calls continue, because the peer may return and ask for their answers. */
@@ -194,17 +208,19 @@ export class Callee {
       if (isLasting) this.#orphan(call)
       else this.#abort(call)
     }
+    this.#gate.handleExit(uuid)
   }
 
   /** Ends the calls that are no longer allowed, with the error `forbidden`. @param refusalOf returns its text for such a call. */
-  forbid(refusalOf: (call: IncomingCall) => string | undefined): void {
-    for (const { calls } of this.#callers.values()) {
+  forbid(refusalOf: (call: IncomingCall) => string | undefined, now = 0): void {
+    for (const [uuid, { calls }] of this.#callers) {
       for (const call of calls.values()) {
         const text = call.isAborted ? undefined : refusalOf(call)
         if (text === undefined) continue
         this.#send(call, encodeCallMessage(forbiddenOf(call.id, this.#running - 1, text)))
         this.#abort(call)
       }
+      this.#gate.release(uuid, now)
     }
   }
 
@@ -223,10 +239,10 @@ export class Callee {
    * The next call to start. Ask for it only after everything that has arrived was handled, because a cancellation may be behind its
    * call.
    */
-  next(): IncomingCall | undefined {
+  next(now = 0): IncomingCall | undefined {
     for (let call = this.#arrived.shift(); call !== undefined; call = this.#arrived.shift()) {
       const single = this.#services.get(call.service)
-      if (call.isAborted) this.#remove(call)
+      if (call.isAborted || now > call.expiresAt) this.#remove(call)
       else if (single === undefined)
         this.#refuse(call, 'unserved', `does not serve ${call.service}`)
       else if (!single.has(call.method) || call.hasTurn || this.#methodLocks.take(call)) {
@@ -335,7 +351,7 @@ export class Callee {
     this.#orphans.set(call, undefined)
   }
 
-  #handleCall(call: IncomingCall): void {
+  #handleCall(call: IncomingCall, now: number): void {
     const { uuid, id } = call
     let caller = this.#callers.get(uuid)
     if (caller === undefined) {
@@ -361,7 +377,7 @@ export class Callee {
     this.#running++
     if (caller.calls.size > CALLS_MAX) this.#refuse(call, 'busy', 'has too many calls of this node')
     else if (this.#running > CALLS_TOTAL_MAX) this.#refuse(call, 'busy', 'has too many calls')
-    else this.#arrived.push(call)
+    else this.#gate.handleCall(call, now)
   }
 
   #remember(

@@ -15,6 +15,7 @@ import {
   measureCallMessage,
   SMALL_CALL_BYTES,
 } from './calls.ts'
+import { CalleeClock } from './deadlines.ts'
 import { REMEMBERED_MS } from './remembered-calls.ts'
 import { type ServerRecord, Servers } from './servers.ts'
 
@@ -135,6 +136,7 @@ export class Caller {
   readonly #calls = new Map<number, OutgoingCall>()
   /** Queues of calls that wait for a server, one for each requested service and peer. */
   readonly #waiting = new Map<string, LinkedQueue<OutgoingCall>>()
+  readonly #clocks = new Map<Uuid, CalleeClock>()
   #nextId: number
   #dueAt = Number.POSITIVE_INFINITY
 
@@ -218,6 +220,11 @@ export class Caller {
     if (this.#waiting.size > 0) this.handleRoom(now)
   }
 
+  /** A callee that takes deadlines has sent its time. */
+  handleClock(uuid: Uuid, sentAt: number, now: number): void {
+    this.#clocks.set(uuid, new CalleeClock(sentAt, now))
+  }
+
   /** A peer announces what it serves. */
   handleServices(
     uuid: Uuid,
@@ -246,6 +253,7 @@ export class Caller {
   handleExit(uuid: Uuid, now: number): void {
     const services = this.servers.get(uuid)?.services
     this.servers.remove(uuid)
+    this.#clocks.delete(uuid)
     this.#recheck(now)
     for (const call of [...this.#calls.values()]) {
       const { service, findMs } = call.request
@@ -332,6 +340,14 @@ export class Caller {
     { uuid, now }: { readonly uuid: Uuid; readonly now: number },
   ): void {
     switch (message.type) {
+      case 'probe': {
+        const clock = new CalleeClock(message.sentAt, now)
+        this.#clocks.set(uuid, clock)
+        if (now >= call.timeoutAt) break
+        const startBy = clock.convert(call.timeoutAt)
+        this.#handlers.send(uuid, encodeCallMessage({ type: 'confirm', id: call.id, startBy }))
+        break
+      }
       case 'stream':
         call.isStream = true
         call.timeoutAt = Number.POSITIVE_INFINITY
@@ -408,6 +424,7 @@ export class Caller {
 
   /** Sends a call to the best server. @returns false if none has capacity. */
   #place(call: OutgoingCall, now: number): boolean {
+    if (now > call.timeoutAt) return false
     const { service, uuid } = call.request
     const server = this.servers.choose({
       service,
@@ -418,6 +435,7 @@ export class Caller {
     const isReadable = !call.request.isExact || this.#isExactAt(call, server.uuid)
     const content = isReadable ? call.content : this.#inPlainJson(call)
     if (content === undefined) return this.#place(call, now)
+    this.#sendDeadline(call, server.uuid)
     if (!this.#handlers.send(server.uuid, content, call)) {
       // The send failed, so the peer is about to exit.
       this.servers.remove(server.uuid)
@@ -428,6 +446,12 @@ export class Caller {
     server.openBytes += call.memoryBytes
     call.firstSentAt = Math.min(call.firstSentAt, now)
     return true
+  }
+
+  #sendDeadline({ timeoutAt, request }: OutgoingCall, uuid: Uuid): void {
+    const deadline = this.#clocks.get(uuid)?.renew(timeoutAt, request.timeoutMs)
+    if (deadline === undefined) return
+    this.#handlers.send(uuid, encodeCallMessage({ type: 'deadline', id: 0, ...deadline }))
   }
 
   /** Encodes an exact call as plain JSON, for a callee that is not exact. @returns undefined if that form exceeds a limit. */

@@ -47,6 +47,14 @@ export interface CatalogEntry {
   readonly methods: readonly string[] | null
 }
 
+/** The time limits of the calls that follow (calls.md 7). */
+export interface Deadline {
+  /** None of them times out before this instant on the callee's clock. */
+  readonly startBy: number
+  /** The whole time that each of them has. */
+  readonly timeoutMs: number
+}
+
 /** A message of a caller. `value` is the array of arguments. */
 export type CallerMessage =
   | (Encoded & {
@@ -58,6 +66,8 @@ export type CallerMessage =
       readonly isIdempotent: boolean
     })
   | { readonly type: 'cancel'; readonly id: number }
+  | (Deadline & { readonly type: 'deadline'; readonly id: 0 })
+  | { readonly type: 'confirm'; readonly id: number; readonly startBy: number }
   | { readonly type: 'more'; readonly id: number; readonly count: number }
 
 /** A message of a callee. `running` is the number of its calls that have not ended. */
@@ -75,6 +85,7 @@ export type CalleeMessage =
       readonly code: string
       readonly text: string
     }
+  | { readonly type: 'probe'; readonly id: number; readonly sentAt: number }
   | { readonly type: 'stream'; readonly id: number }
   | (Encoded & { readonly type: 'value'; readonly id: number; readonly value: unknown })
   | { readonly type: 'end'; readonly id: number; readonly running: number }
@@ -89,6 +100,8 @@ export type CalleeMessage =
   | {
       readonly type: 'catalog'
       readonly id: 0
+      /** On the callee's clock. Undefined if the callee takes no deadlines. */
+      readonly sentAt?: number
       readonly roomBytes: number
       readonly value: readonly CatalogEntry[]
     }
@@ -118,6 +131,9 @@ const CODES = {
   end: 9,
   services: 10,
   catalog: 12,
+  deadline: 13,
+  confirm: 14,
+  probe: 15,
 } as const satisfies Readonly<Record<CallMessage['type'], number>>
 /** A call that may be sent again. */
 const IDEMPOTENT_CALL = 11
@@ -181,7 +197,7 @@ export function encodeCallMessage(
   const { type, id } = message
   const isAgain = type === 'call' && message.isIdempotent
   writer.clear().u8(isAgain ? IDEMPOTENT_CALL : CODES[type])
-  writer.u64(id)
+  writer.u64(type === 'catalog' ? (message.sentAt ?? 0) : id)
   if ('running' in message) writer.u32(message.running)
   switch (type) {
     case 'call':
@@ -189,6 +205,15 @@ export function encodeCallMessage(
       break
     case 'catalog':
       writer.u64(message.roomBytes)
+      break
+    case 'deadline':
+      writer.u64(message.startBy).u64(message.timeoutMs)
+      break
+    case 'confirm':
+      writer.u64(message.startBy)
+      break
+    case 'probe':
+      writer.u64(message.sentAt)
       break
     case 'more':
       writer.u32(message.count)
@@ -272,6 +297,12 @@ function read(reader: Reader, content: Frames): CallMessage | undefined {
     case 'cancel':
     case 'stream':
       return { type, id }
+    case 'deadline':
+      return { type, id: 0, startBy: reader.u64(), timeoutMs: reader.u64() }
+    case 'confirm':
+      return { type, id, startBy: reader.u64() }
+    case 'probe':
+      return { type, id, sentAt: reader.u64() }
     case 'more':
       return { type, id, count: reader.u32() }
     case 'value':
@@ -288,7 +319,7 @@ function read(reader: Reader, content: Frames): CallMessage | undefined {
     case 'catalog': {
       const roomBytes = reader.u64()
       const value = catalogOf(readValue(reader, content).value)
-      return value && { type, id: 0, roomBytes, value }
+      return value && { type, id: 0, roomBytes, value, ...(id > 0 && { sentAt: id }) }
     }
     case 'error':
     case 'refusal':

@@ -177,6 +177,8 @@ export class Announcements {
 
   #encodeCatalog(): Frames {
     const value = [...this.#services.values()]
-    return encodeCallMessage({ type: 'catalog', id: 0, roomBytes: this.#roomBytes, value })
+    // The time 0 would say that this node takes no deadlines.
+    const sentAt = Math.max(1, Math.floor(this.#lyre.clock.now()))
+    return encodeCallMessage({ type: 'catalog', id: 0, sentAt, roomBytes: this.#roomBytes, value })
   }
 }

@@ -78,7 +78,7 @@ export class Hub {
     const scope = Scope.overRestarts(lyre)
     this.lyre = lyre
     this.rights = new CallRights(scope, () => this.#reconsider())
-    this.#timer = scope.timer(() => this.#handleTimeout())
+    this.#timer = scope.timer(() => this.handleTimeout())
     this.#slowPeers = scope.slowPeers(() => this.#sendWaiting())
     this.streamBytesMax = Math.max(limits.unreadBytesMax, 2 * limits.messageBytesMax)
     this.#guard = new JsonGuard(limits.jsonBytesMax, lyre.name)
@@ -243,11 +243,12 @@ export class Hub {
     switch (message.type) {
       case 'call':
         if (this.#refuses(peer, message)) return
-        this.#callee.handleMessage(uuid, message, memoryBytes)
+        this.#callee.handleMessage(uuid, message, memoryBytes, this.lyre.clock.now())
         this.#startSoon()
         return
       case 'catalog':
         this.#announcements.handleCatalog(uuid, message)
+        if (message.sentAt) this.#caller.handleClock(uuid, message.sentAt, this.lyre.clock.now())
         return
       case 'services': {
         const hasChanged = this.#announcements.handleServices(peer, message.value)
@@ -258,7 +259,10 @@ export class Hub {
       }
       case 'cancel':
       case 'more':
-        this.#callee.handleMessage(uuid, message)
+      case 'deadline':
+      case 'confirm':
+        this.#callee.handleMessage(uuid, message, 0, this.lyre.clock.now())
+        if (this.#callee.isReady) this.#startSoon()
         break
       default:
         this.#caller.handleMessage(uuid, message, this.lyre.clock.now())
@@ -311,7 +315,7 @@ export class Hub {
       const peer = lyre.peer(uuid)
       return peer && rights.refusalToServe(peer, service)
     }, lyre.clock.now())
-    this.#callee.forbid((call) => this.#refusalOf(call))
+    this.#callee.forbid((call) => this.#refusalOf(call), lyre.clock.now())
     if (changed.length > 0) this.#notifyWatchers()
     this.#handleCalleeChange()
   }
@@ -328,6 +332,7 @@ export class Hub {
     this.#callee.handleExit(peer.uuid)
     this.#caller.handleExit(peer.uuid, this.lyre.clock.now())
     this.#exiting = undefined
+    if (this.#callee.isReady) this.#startSoon()
     if (hasServed) this.#notifyWatchers()
     this.#arm()
   }
@@ -351,10 +356,12 @@ export class Hub {
 
   #start(): void {
     const { clock } = this.lyre
-    const endAt = clock.now() + TURN_MS
-    for (let call = this.#callee.next(); call !== undefined; call = this.#callee.next()) {
+    let now = clock.now()
+    const endAt = now + TURN_MS
+    for (let call = this.#callee.next(now); call !== undefined; call = this.#callee.next(now)) {
       this.runner.run(call)
-      if (clock.now() < endAt) continue
+      now = clock.now()
+      if (now < endAt) continue
       this.#startSoon()
       break
     }
@@ -390,7 +397,8 @@ export class Hub {
     this.#arm()
   }
 
-  #handleTimeout(): void {
+  /** Ends the calls whose time is up. It may be called at any time. */
+  handleTimeout(): void {
     const now = this.lyre.clock.now()
     this.#caller.handleTimeout(now)
     this.#callee.handleTimeout(now)

@@ -1,0 +1,102 @@
+/** A caller and a callee with different clocks, whose messages wait until a test delivers them. */
+
+import t from 'tap'
+import { Callee } from '../../../protocol/services/callee.ts'
+import { Caller } from '../../../protocol/services/caller.ts'
+import { decodeCallMessage, encodeCallMessage } from '../../../protocol/services/calls.ts'
+
+const ADA = 'A'.repeat(32)
+const BOB = 'B'.repeat(32)
+const AHEAD_MS = 500_000
+const no = () => false
+
+function connect() {
+  const up = []
+  const down = []
+  const into = (list) => (_, content) => list.push(decodeCallMessage(content)) > 0
+  const caller = new Caller(
+    { uuid: ADA, firstId: 1 },
+    { send: into(up), check: no, isCongested: no, isQuiet: no, isNamed: no },
+  )
+  const callee = new Callee({ send: into(down), abort: no, resume: no })
+  callee.serve('door', new Set(['move']))
+  caller.handleClock(BOB, AHEAD_MS, 0)
+  caller.handleServices(BOB, { services: ['door'], running: 0 }, 0)
+
+  const call = (method, now, timeoutMs = 2_000, isHeld = false) => {
+    const request = { service: 'door', method, isIdempotent: false, timeoutMs, findMs: 0 }
+    const receiver = { handleAnswer: no, handleFailure: no }
+    return caller.call(request, { args: [], receiver, isHeld }, now)
+  }
+  /** @returns the calls that start. */
+  const deliver = (now) => {
+    for (const message of up.splice(0)) callee.handleMessage(ADA, message, 0, now + AHEAD_MS)
+    return [callee.next(now + AHEAD_MS), callee.next(now + AHEAD_MS)].filter(Boolean)
+  }
+  const answer = (now) => {
+    for (const message of down.splice(0)) caller.handleMessage(BOB, message, now)
+  }
+  return { caller, callee, up, down, call, deliver, answer }
+}
+
+t.test('prompt calls share a deadline, and start at once (calls.md 7.1)', async (t) => {
+  const { up, call, deliver } = connect()
+  call('lock', 0)
+  call('lock', 900)
+  t.match(up, [{ type: 'deadline' }, { type: 'call' }, { type: 'call' }])
+  t.equal(deliver(910).length, 2)
+  call('lock', 5_000)
+  call('lock', 5_000, Number.POSITIVE_INFINITY)
+  t.equal(deliver(5_010).length, 2)
+})
+
+t.test('a late call that arrives before its cancel never starts (calls.md 7.2)', async (t) => {
+  const { caller, up, call, deliver, answer } = connect()
+  call('lock', 0)
+  call('open', 0, 30_000)
+  t.same(deliver(2_001), [])
+  answer(2_002)
+  t.same(up, [])
+  caller.handleTimeout(2_002)
+  t.match(deliver(2_003), { length: 1, 0: { method: 'open' } })
+})
+
+t.test('calls after an idle day start in order once confirmed (calls.md 7.3)', async (t) => {
+  const { call, deliver, answer } = connect()
+  const day = 86_400_000
+  call('lock', day)
+  call('open', day, day)
+  t.same(deliver(day + 1), [])
+  answer(day + 2)
+  t.match(deliver(day + 3), [{ method: 'lock' }, { method: 'open' }])
+})
+
+t.test('a late confirmation starts nothing, and an exit frees the call', async (t) => {
+  const { callee, down, call, deliver, answer } = connect()
+  call('lock', 0)
+  deliver(1_999)
+  answer(1_999)
+  t.same(deliver(2_500), [])
+  t.match(down, [{ type: 'probe' }])
+  callee.handleExit(ADA)
+  t.same([deliver(2_500), callee.running], [[], 0])
+})
+
+t.test('a waiting call expires although no cancel arrives (calls.md 7.4)', async (t) => {
+  const { callee, call, deliver } = connect()
+  call('move', 0)
+  call('move', 0)
+  callee.finish(deliver(1)[0], { type: 'end' }, AHEAD_MS + 3_000)
+  t.same([deliver(3_000), callee.running], [[], 0])
+})
+
+t.test('a caller with a late timer sends no expired call (calls.md 2.8)', async (t) => {
+  const { caller, up, call } = connect()
+  caller.release(call('lock', 0, 2_000, true), 2_001)
+  t.same(up, [])
+})
+
+t.test('a catalog carries the time of its callee', async (t) => {
+  const catalog = { type: 'catalog', id: 0, sentAt: 7, roomBytes: 1, value: [] } as const
+  t.same(decodeCallMessage(encodeCallMessage(catalog)), catalog)
+})
