@@ -3,6 +3,7 @@
 import { utf8 } from '../../protocol/base/bytes.ts'
 import { fits, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { UsageError } from '../errors.ts'
+import { internalsOf } from './internals.ts'
 
 /** The values that an option may have. */
 export interface NumberRange {
@@ -69,8 +70,33 @@ function outside({ min, max }: NumberRange, rule: string, value: unknown): Usage
   return new UsageError(`${rule} from ${min}${upTo}, not ${shown(value, 'number')}`)
 }
 
+/** @throws UsageError if `lyre` is a node whose internals this copy of Lyre cannot reach. */
+export function checkReachable(lyre: unknown, call: string): void {
+  if (Object(lyre)[Symbol.toStringTag] !== 'Lyre') return
+  try {
+    // This getter reads a private field.
+    Reflect.get(lyre as object, 'state')
+  } catch (cause) {
+    throw new UsageError(
+      `${call} got a node behind a Proxy that hides its private fields: pass the node itself`,
+      { cause },
+    )
+  }
+
+  if (internalsOf(lyre) !== undefined) return
+  throw new UsageError(
+    `${call} got a node of another copy of Lyre. Keep Lyre out of the bundle (in next.config: serverExternalPackages: ['lyre']), or run npm dedupe if it is installed twice`,
+  )
+}
+
 /** Checks that `lyre` is a node or a wrapper of a node. @param call the function's name, such as `publish()`. @throws UsageError */
 export function checkNode(lyre: unknown, call: string): void {
+  checkNodeOfAnyCopy(lyre, call)
+  checkReachable(lyre, call)
+}
+
+/** Like checkNode(), for code that uses only the public methods of a node. */
+export function checkNodeOfAnyCopy(lyre: unknown, call: string): void {
   if (typeof Object(lyre).channel === 'function') return
   throw new UsageError(
     `the first argument of ${call} is a node from startLyre(), not ${shown(lyre)}`,

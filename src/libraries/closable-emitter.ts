@@ -41,4 +41,9 @@ export abstract class Opened<Events extends object> extends EventEmitter<Events>
     this.#check(type as string, handler)
     return super.once(type, handler, context)
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return this.constructor.name
+  }
 }

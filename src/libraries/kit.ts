@@ -10,8 +10,10 @@ export { onAbort, pause } from '../base/abort-signals.ts'
 export {
   checkInteger,
   checkNode,
+  checkNodeOfAnyCopy,
   checkNumber,
   checkObject,
+  checkReachable,
   checkSignal,
   checkType,
   shown,

@@ -811,6 +811,11 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#node.metricSources.add(source)
     return () => void this.#node.metricSources.delete(source)
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'Lyre'
+  }
 }
 
 /** The options that both congested() and drained() accept, because loops pass one object to both. */

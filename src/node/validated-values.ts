@@ -83,6 +83,11 @@ export class ValidatedValues {
     this.#onInvalid(found, `a value of ${found.peer.name} is hidden, because ${result.failure}`)
     return undefined
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'TypedValues'
+  }
 }
 
 function outputOf(validators: KeyValidators, key: string, value: unknown): unknown {

@@ -3,6 +3,7 @@
  * @module lyre/web
  */
 
+import { checkReachable } from '../../src/base/argument-checks.ts'
 import { UsageError } from '../../src/errors.ts'
 import { Lyre } from '../../src/node/lyre.ts'
 import { listen } from '../../src/node/reporting/library-listeners.ts'
@@ -30,6 +31,7 @@ export interface RunServer extends Pick<WebServer, 'url' | 'port' | 'close'>, As
  * @throws UsageError if an option is wrong, NetworkError if the address or the port is not available.
  */
 export async function serveWeb(lyre: Lyre, options: WebOptions = {}): Promise<WebServer> {
+  checkReachable(lyre, 'serveWeb()')
   if (!(lyre instanceof Lyre)) throw new UsageError('serveWeb() needs a node of createLyre()')
   const view = new LiveView(lyre)
   const close = (): void => {

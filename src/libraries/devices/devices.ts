@@ -142,6 +142,11 @@ export class Devices {
     await withListLock(this.#lyre, gate.device, options, () => edit(new ListEditor(gate.device)))
     return confirm(this.#lyre, this.#node, options, expected)
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'Devices'
+  }
 }
 
 /**

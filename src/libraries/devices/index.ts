@@ -8,6 +8,7 @@ import { deviceNodeOf } from '../../node/devices/device-node.ts'
 import { Lyre } from '../../node/lyre.ts'
 import type { Admitted, OwnerKeys } from '../../node/pairing/admission-owner.ts'
 import type { PairingPlace } from '../../node/pairing/pairing.ts'
+import { checkReachable } from '../kit.ts'
 import { Devices } from './devices.ts'
 import { type Founded, type InitOptions, initDevicesAt } from './init-devices.ts'
 import { createInvitationAt, type InvitationTerms } from './invitation-file.ts'
@@ -39,11 +40,13 @@ const HERE: PairingPlace = {
 
 /** The list of devices of a node: `await devices(lyre).revoke('bed-7')`. @throws UsageError if the node has no device key. */
 export function devices(lyre: Lyre): Devices {
+  checkReachable(lyre, 'devices()')
   return new Devices(lyre)
 }
 
 /** Whether a node has a device key, and so a list. */
 export function hasDevices(lyre: Lyre): boolean {
+  checkReachable(lyre, 'hasDevices()')
   return deviceNodeOf(lyre) !== undefined
 }
 

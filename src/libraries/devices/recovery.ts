@@ -211,6 +211,11 @@ export class Recovery {
     const replaces = earlier.slice(-100).map((entry) => entry.id)
     return { type: 'grant', device: id, name: this.#name, roles, nodes, invitation, replaces }
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'Recovery'
+  }
 }
 
 /** Implements openRecovery(). */

@@ -227,6 +227,11 @@ export class LyreNetworkAdapter
     this.#readyTimer.clear()
     this.#becomeReady()
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'LyreNetworkAdapter'
+  }
 }
 
 /** @returns undefined if it is no message that a repo can read. */

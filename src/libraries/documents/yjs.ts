@@ -8,7 +8,7 @@ import { EventEmitter } from 'eventemitter3'
 import { Awareness } from 'y-protocols/awareness'
 import type { Doc } from 'yjs'
 import {
-  checkNode,
+  checkNodeOfAnyCopy,
   checkObject,
   isOn,
   type Lyre,
@@ -158,6 +158,11 @@ export class YjsProvider extends EventEmitter<YjsProviderEvents> {
       }
     }
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'YjsProvider'
+  }
 }
 
 /**
@@ -170,7 +175,7 @@ export function shareYjs(
   doc: Doc,
   options: ShareYjsOptions = {},
 ): YjsProvider {
-  checkNode(lyre, 'shareYjs()')
+  checkNodeOfAnyCopy(lyre, 'shareYjs()')
   if (typeof doc?.on !== 'function')
     throw new UsageError('shareYjs() takes a node, a name and a Y.Doc')
   checkObject('options', options)

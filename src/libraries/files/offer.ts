@@ -439,4 +439,9 @@ export class Offer {
     })
     return await scope.run(() => act(scope.signal))
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'Offer'
+  }
 }

@@ -362,4 +362,9 @@ export class Share {
     const text = `${this.#name}: ${error instanceof Error ? error.message : String(error)}`
     warnOfOffer(this.#scope, text, { subject: this.#name, ...options })
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'Share'
+  }
 }

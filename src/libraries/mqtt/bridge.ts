@@ -239,4 +239,9 @@ class Bridge implements MqttBridge {
     this.#start?.resolve()
     this.#start = undefined
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'Bridge'
+  }
 }

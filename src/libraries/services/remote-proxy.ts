@@ -35,7 +35,28 @@ const PROBED: ReadonlySet<string> = new Set(['then', 'asymmetricMatch'])
  * methods with these names, so the last two are hidden only when they are read in this order.
  */
 const HTTP_PROBE: readonly string[] = ['method', 'headers', 'socket', 'setHeader']
-const METHOD_OF = Symbol('methodOf')
+/**
+ * Frameworks take an object with one of these properties for their own kind, or call it as a
+ * lifecycle hook. So they are methods only if the definition of the service names them.
+ */
+const FRAMEWORK_NAMES: ReadonlySet<string> = new Set([
+  // NestJS
+  'onModuleInit',
+  'onApplicationBootstrap',
+  'onModuleDestroy',
+  'beforeApplicationShutdown',
+  'onApplicationShutdown',
+  // Angular
+  'ngOnDestroy',
+  // Vue
+  '__v_raw',
+  '__v_isRef',
+  '__v_isReactive',
+  '__v_isReadonly',
+  '__v_isShallow',
+])
+/** All copies of Lyre in a program share this symbol. */
+const METHOD_OF = Symbol.for('lyre.methodOf')
 
 /** @throws UsageError if an option is wrong. */
 export function createRemote(service: AnyService, options: SharedOptions, start: Start): object {
@@ -65,12 +86,14 @@ export function createRemote(service: AnyService, options: SharedOptions, start:
     [METHOD_OF]: create,
     [Symbol.for('nodejs.util.inspect.custom')]: describe,
     [Symbol.for('chai/inspect')]: describe,
+    [Symbol.toStringTag]: 'Remote',
     toJSON: describe,
     toString: describe,
   })
   const methods = new Map<string, unknown>()
   const get = (_: object, key: string | symbol): unknown => {
     if (typeof key === 'symbol' || key in own || PROBED.has(key)) return Reflect.get(own, key)
+    if (FRAMEWORK_NAMES.has(key) && !Object.hasOwn(service.methods, key)) return undefined
     probedCount = key === HTTP_PROBE[probedCount] ? probedCount + 1 : Number(key === HTTP_PROBE[0])
     if (probedCount > 2) return undefined
     if (!methods.has(key)) methods.set(key, create(key))

@@ -1,7 +1,14 @@
 // Serves a service: peers can call its handlers.
 
 import { SERVICES_MAX } from '../../../protocol/services/calls.ts'
-import { type Closable, closable, type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import {
+  type Closable,
+  checkNode,
+  closable,
+  type Lyre,
+  UsageError,
+  warnOfUnknownOptions,
+} from '../kit.ts'
 import { hubOf } from './call-hub.ts'
 import { type CallContext, checkServed, methodsOf, type ServedService } from './handlers.ts'
 import { optionsOf } from './service.ts'
@@ -46,6 +53,7 @@ export interface Serving extends Closable {
 
 /** What serve() does. @throws UsageError if something is wrong, or if this node serves the service already, or 1,024 others. */
 export function startServing(lyre: Lyre, served: ServedService): Serving {
+  checkNode(lyre, 'serve()')
   checkServed(served)
   const { service } = served
   const hub = hubOf(lyre)

@@ -88,4 +88,9 @@ export class ValueStream<Value> implements AsyncIterableIterator<Value> {
       } else reader?.resolve({ done: true, value: undefined })
     }
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'ValueStream'
+  }
 }

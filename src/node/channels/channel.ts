@@ -91,4 +91,9 @@ export class Channel extends EventEmitter<ChannelEvents> {
   async [Symbol.asyncDispose](): Promise<void> {
     this.close()
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'Channel'
+  }
 }

@@ -289,6 +289,11 @@ export class Collector extends EventEmitter<CollectorEvents> {
       this.#host.surface(error)
     }
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'Collector'
+  }
 }
 
 async function close({ receiver, timer }: Pick<Session, 'receiver' | 'timer'>): Promise<void> {

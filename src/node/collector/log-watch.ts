@@ -65,4 +65,9 @@ export class LogWatch extends EventEmitter<LogWatchEvents> {
   async [Symbol.asyncDispose](): Promise<void> {
     this.close()
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'LogWatch'
+  }
 }

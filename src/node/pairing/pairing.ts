@@ -251,6 +251,11 @@ export class Pairing extends EventEmitter<PairingEvents> {
     this.#ended ??= this.#node.stop().then(settle)
     return this.#ended
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'Pairing'
+  }
 }
 
 /** The effects of the member's state machine, except whispers. */

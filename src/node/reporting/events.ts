@@ -248,6 +248,11 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
     this.#overrunCount = 0
     return { type: 'overrun', count }
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'EventStream'
+  }
 }
 
 /** Strings are counted again for each snapshot of a peer, because any snapshot may be the last one that keeps them alive. */

@@ -90,6 +90,11 @@ export class NetworkKey {
       }),
     })
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'NetworkKey'
+  }
 }
 
 /** The same key as another object. @param isOfDevice whether its nodes need a device key. */

@@ -105,6 +105,11 @@ export class StatusWatch extends EventEmitter<StatusWatchEvents> {
   async [Symbol.asyncDispose](): Promise<void> {
     this.close()
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'StatusWatch'
+  }
 }
 
 /** All watches of one node. They share one channel. */

@@ -17,6 +17,7 @@ import * as leaders from '../../../src/libraries/leaders/index.ts'
 import * as maps from '../../../src/libraries/maps/index.ts'
 import * as mqtt from '../../../src/libraries/mqtt/index.ts'
 import * as services from '../../../src/libraries/services/index.ts'
+import { reactive } from '../../support/reactive.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 const EXPORTS = {
@@ -84,15 +85,18 @@ t.test('the table has each function, and each class of errors has the base class
 })
 
 for (const [name, args] of Object.entries(OPENS)) {
-  t.test(`what ${name}() opens ends with close(), and with await using`, async (t) => {
-    const { simulation, nodes, until } = await house(t, 'ada')
-    simulation.disk(nodes[0]).writeFile('/photos/a', 'a')
-    const first = await until(EXPORTS[name](nodes[0], ...args))
-    await until(first.close())
-    const second = await until(EXPORTS[name](nodes[0], ...args))
-    await t.resolves(until(second[Symbol.asyncDispose]()))
-    await t.resolves(until(second.close()), 'it is idempotent')
-  })
+  t.test(
+    `what ${name}() opens ends with close(), also under Vue, and with await using`,
+    async (t) => {
+      const { simulation, nodes, until } = await house(t, 'ada')
+      simulation.disk(nodes[0]).writeFile('/photos/a', 'a')
+      const first = await until(EXPORTS[name](nodes[0], ...args))
+      await until(reactive(first).close())
+      const second = await until(EXPORTS[name](nodes[0], ...args))
+      await t.resolves(until(second[Symbol.asyncDispose]()))
+      await t.resolves(until(second.close()), 'it is idempotent')
+    },
+  )
 }
 
 t.test('a wrong argument is a UsageError', async (t) => {

@@ -390,6 +390,11 @@ export class Updates {
       })
     }
   }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'Updates'
+  }
 }
 
 function updaterNamed({ updaters }: Run, name: string): Updater | undefined {
