@@ -1,12 +1,13 @@
 // The node API in a browser tab. The server runs the real node, so methods that change something return promises.
 
 import { EventEmitter } from 'eventemitter3'
+import { matches } from '../../protocol/base/glob-patterns.ts'
 import { isBytes, toPlainData } from '../../protocol/base/plain-data.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import type { Content } from '../../src/base/message-content.ts'
 import { type NamesFor, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
-import { NetworkError, UsageError } from '../../src/errors.ts'
+import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 import { CallError } from '../../src/libraries/services/errors.ts'
 import {
   EventStream,
@@ -22,6 +23,7 @@ import { toBase64 } from '../shared/json-encoding.ts'
 import type { TabLine } from '../shared/tab-protocol.ts'
 import { Connection } from './connection.ts'
 import { PeerBook } from './peer-table.ts'
+import { replyWithin } from './reply-timeouts.ts'
 import { callsOf, TabCalls } from './tab-calls.ts'
 
 const STREAM_LIMITS = { eventsMax: 10_000, eventBytesMax: 33_554_432 }
@@ -72,11 +74,14 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
   readonly #options: JoinOptions
   readonly #connection: Connection
   readonly #peerTable = new PeerBook(() => this.#connection.clock.now())
-  readonly #calls = new TabCalls((command) => this.#connection.request(command))
+  readonly #calls = new TabCalls(
+    (command) => this.#connection.request(command),
+    () => this.#started.then(() => this.#connection.clock.now()),
+  )
   readonly #streams = new Set<EventStream>()
   /** The groups and values, kept to restore them when the tab rejoins after a long sleep. */
   readonly #groups: Set<string>
-  readonly #values = new Map<string, TabLine>()
+  readonly #values = new Map<string, () => TabLine>()
   #self: Pick<Peer, 'uuid' | 'name' | 'device'> & { isReadOnly: boolean } = {
     uuid: '',
     name: '',
@@ -85,6 +90,8 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
   /** Events from the server, buffered until the caller of join() has added its handlers. */
   #early: TabLine[] | undefined = []
   #state: ConnectionState = { isConnected: true, refusal: undefined }
+  /** Resolves when the server has started the current node of this tab. */
+  #started: Promise<unknown> = Promise.resolve()
   #stopped: Promise<void> | undefined
 
   private constructor(options: JoinOptions) {
@@ -173,14 +180,19 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
   /** Publishes a live value: JSON data or a Uint8Array. Undefined deletes it. */
   async set(key: string, value: unknown, options: ValueOptions = {}): Promise<void> {
     const command = { ...options, set: key, value: valueToJson(value) }
-    await this.#requestWithRetry(command)
+    const setAt = performance.now()
+    const aged = (): TabLine => ({
+      ...command,
+      ageMs: Math.round(Number(command.ageMs ?? 0) + performance.now() - setAt),
+    })
+    await this.#requestWithRetry(command, aged)
     if (value === undefined) this.#values.delete(key)
-    else this.#values.set(key, command)
+    else this.#values.set(key, aged)
   }
 
   /** The values that peers have published with set(): the values of `key`, or all. */
   values(key?: string): PeerValue[] {
-    return this.#peerTable.values().filter((each) => key === undefined || each.key === key)
+    return this.#peerTable.values().filter((each) => key === undefined || matches(key, each.key))
   }
 
   peers(): Peer[] {
@@ -208,10 +220,11 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     count: number,
     options: { readonly group?: string; readonly timeoutMs?: number } = {},
   ): Promise<Peer[]> {
-    const { peers } = await this.#requestWithRetry<{ peers: Peer[] }>({
+    const reply = this.#requestWithRetry<{ peers: Peer[] }>({
       ...options,
       waitForPeers: count,
     })
+    const { peers } = await replyWithin(reply, options.timeoutMs, (text) => new TimeoutError(text))
     this.#readEarly()
     return peers
   }
@@ -252,13 +265,18 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
 
   async #start(): Promise<void> {
     const { name = this.name || undefined, headers } = this.#options
-    const started = this.#connection.request<Peer & { isReadOnly: boolean }>({
+    const started = this.#connection.request<Peer & { isReadOnly: boolean; now?: number }>({
       start: { name, headers },
     })
-    const commands = [...this.ownGroups().map((join) => ({ join })), ...this.#values.values()]
+    // The first heartbeat can be a second old, because tabs share their stream.
+    this.#started = started.then(({ now = 0 }) => this.#connection.clock.sample(now))
+    const commands = [
+      ...this.ownGroups().map((join) => ({ join })),
+      ...Array.from(this.#values.values(), (aged) => aged()),
+    ]
     const restored = commands.map((command) => this.#connection.request(command))
     this.#calls.announceAll()
-    const [self] = await Promise.all([started, ...restored])
+    const [self] = await Promise.all([started, this.#started, ...restored])
     this.#self = self
   }
 
@@ -281,10 +299,13 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
   }
 
   /** Sends an idempotent command, and retries it on the replacement node after a NetworkError. */
-  async #requestWithRetry<Result>(command: TabLine): Promise<Result> {
-    for (;;) {
+  async #requestWithRetry<Result>(
+    command: TabLine,
+    again = (): TabLine => command,
+  ): Promise<Result> {
+    for (let attempt = command; ; attempt = again()) {
       try {
-        return await this.#connection.request(command)
+        return await this.#connection.request(attempt)
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error
       }
@@ -319,6 +340,11 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     } catch (error) {
       reportError(error)
     }
+  }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'BrowserLyre'
   }
 }
 

@@ -6,7 +6,7 @@ import { type Subscription, subscription } from '../../src/base/closable.ts'
 import { SerialQueue } from '../../src/base/serial-queue.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
-import { MapError } from '../../src/libraries/maps/errors.ts'
+import { MapError, MapTimeoutError } from '../../src/libraries/maps/errors.ts'
 import type {
   MapEntry,
   MapOptions,
@@ -16,10 +16,14 @@ import type {
   SharedMap,
 } from '../../src/libraries/maps/types.ts'
 import { type KeySchemas, KeyValidators } from '../../src/node/values/key-schemas.ts'
-import { READ_ONLY } from '../shared/tab-protocol.ts'
+import { READ_ONLY, type TabLine } from '../shared/tab-protocol.ts'
 import { type BrowserLyre, requestsOf, valueToJson } from './browser-lyre.ts'
 import { HAS_LEFT } from './connection.ts'
 import { MapCopy } from './map-replica.ts'
+import { replyWithin } from './reply-timeouts.ts'
+
+/** How long a change waits for a holder by default, as in `lyre/maps`. */
+const WAIT_MS = 30_000
 
 /**
  * A map in a tab. It has no disk, so its writes resolve when a holder (a node that stores the map) has saved them. It closes when the tab
@@ -123,7 +127,7 @@ class TabMap implements BrowserMap {
     )
     const expiresMs = numberToJson(options.expiresMs)
     const fields = { key, value: json, isBytes: isBytes(Object(value)), expiresMs }
-    await this.#copy.change({ mapSet: this.name, ...fields })
+    await this.#change({ mapSet: this.name, ...fields })
   }
 
   /** Updates run one at a time, because the replica shows a write only after the server has confirmed it. */
@@ -147,14 +151,17 @@ class TabMap implements BrowserMap {
 
   async delete(key: string): Promise<void> {
     this.#checkWritable(key)
-    await this.#copy.change({ mapDelete: this.name, key })
+    await this.#change({ mapDelete: this.name, key })
   }
 
   async synced(options: Pick<MapSyncOptions, 'nodes' | 'timeoutMs'> = {}): Promise<void> {
     this.#checkWritable('*')
     refuseUnknownOptions('synced() in a tab', options, { nodes: true, timeoutMs: true })
     const { nodes, timeoutMs } = options
-    await this.#copy.change({ mapSynced: this.name, nodes, timeoutMs: numberToJson(timeoutMs) })
+    await this.#change(
+      { mapSynced: this.name, nodes, timeoutMs: numberToJson(timeoutMs) },
+      timeoutMs,
+    )
   }
 
   status(): MapStatus {
@@ -165,6 +172,17 @@ class TabMap implements BrowserMap {
     this.#lyre.off('stop', this.close, this)
     this.#copy.close()
     this.#watchers.clear()
+  }
+
+  #change(command: TabLine, timeoutMs = WAIT_MS): Promise<void> {
+    const late = (text: string): Error => {
+      const { nodes = this.status().holders } = command
+      return new MapTimeoutError(
+        `the map ${this.name} is not saved yet: ${text}`,
+        nodes as string[],
+      )
+    }
+    return replyWithin(this.#copy.change(command), timeoutMs, late)
   }
 
   #check(pattern: string): void {
@@ -219,6 +237,11 @@ class TabMap implements BrowserMap {
       })
       if (!isHeard) console.warn(text)
     })
+  }
+
+  /** Keeps Vue from wrapping this object in a Proxy, which would lack its private fields. */
+  protected get [Symbol.toStringTag](): string {
+    return 'BrowserMap'
   }
 }
 

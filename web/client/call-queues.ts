@@ -4,7 +4,7 @@ import { onAbort } from '../../src/base/abort-signals.ts'
 import { isPromise } from '../../src/base/standard-schema.ts'
 
 /** setTimeout() fires at once for longer delays. */
-const DELAY_MAX_MS = 2 ** 31 - 1
+export const DELAY_MAX_MS = 2 ** 31 - 1
 
 /** When to give up on a validator. */
 export interface ValidatorLimits {

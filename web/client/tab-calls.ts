@@ -24,6 +24,10 @@ import { type ErrorData, errorFromData, errorToData, pack } from '../shared/json
 import type { TabLine } from '../shared/tab-protocol.ts'
 import { CallQueues, withDeadline } from './call-queues.ts'
 import { MethodLocks } from './method-locks.ts'
+import { whenOverdue } from './reply-timeouts.ts'
+
+/** A round trip that takes longer may have waited in a buffer. */
+const PROMPT_TRIP_MS = 100
 
 /** The calls of each node. */
 export const callsOf = new WeakMap<object, TabCalls>()
@@ -37,9 +41,12 @@ export class TabCalls {
   readonly #callQueues = new CallQueues()
   readonly #methodLocks = new MethodLocks()
   readonly #request: (command: TabLine) => Promise<unknown>
+  readonly #serverNow: () => Promise<number>
   readonly #served = new Map<string, ServedService>()
 
-  constructor(request: (command: TabLine) => Promise<unknown>) {
+  /** @param serverNow the server's time, once it is known. It may be behind, but is never ahead. */
+  constructor(request: (command: TabLine) => Promise<unknown>, serverNow: () => Promise<number>) {
+    this.#serverNow = serverNow
     this.#request = request
   }
 
@@ -56,7 +63,9 @@ export class TabCalls {
       const prepare = async (): Promise<BridgedCall> => {
         await this.#callQueues.take(`to ${service.name}`, () => check('arguments', args))
         const { idempotent } = rules
-        return { service: service.name, method, args, options, isForAll, idempotent, isExact }
+        const call = { service: service.name, method, args, options, isForAll, idempotent, isExact }
+        const timeoutAt = (await this.#serverNow()) + endAt - performance.now()
+        return Number.isFinite(endAt) ? { ...call, timeoutAt } : call
       }
       const accept = (value: unknown, isStream: boolean): unknown =>
         check('result', value, isStream)
@@ -67,6 +76,7 @@ export class TabCalls {
           ? (reply) => readReply(reply, (value) => accept(value, true), explain)
           : accept,
         explain,
+        startTimer: (fail) => whenOverdue(target.timeoutMs, (text) => fail(new TimeoutError(text))),
       })
     })
   }
@@ -122,12 +132,33 @@ export class TabCalls {
     // The service may have been replaced meanwhile.
     const served = this.#servedFor(call)
     const schema = optionsOf(served.service, call.method).arguments
-    const args = await this.#callQueues.take(`from ${context.peer.uuid} ${call.service}`, () =>
-      withDeadline(validate(schema, call.args, 'arguments'), { signal }),
+    const args = await this.#callQueues.take(
+      `from ${context.peer.uuid} ${call.service}`,
+      async () => {
+        const valid = await withDeadline(validate(schema, call.args, 'arguments'), { signal })
+        await this.#catchUp()
+        return valid
+      },
     )
     signal.throwIfAborted()
     const result = await invoke(served, call.method, { args, context })
     return isStream(result) ? inContext(result, served, context) : result
+  }
+
+  /**
+   * A call may have waited in a buffer while the tab was away. If its caller has given up, the
+   * cancellation arrives before the reply to `catchUp`. That reply can be held up too, so the tab
+   * asks again until a round trip is prompt, or about as slow as the one before.
+   */
+  async #catchUp(): Promise<void> {
+    for (let expectedMs = PROMPT_TRIP_MS; ; ) {
+      const sentAt = performance.now()
+      // An older server refuses the command, and a lost session cancels its calls itself.
+      await this.#request({ catchUp: true }).catch(() => {})
+      const tripMs = performance.now() - sentAt
+      if (tripMs <= expectedMs) return
+      expectedMs = 2 * tripMs
+    }
   }
 
   #servedFor({ service }: BridgedCall): ServedService {
@@ -172,6 +203,10 @@ function explained(error: unknown, request: CallTarget, site: CallSite): unknown
     (Class) => error instanceof Class,
   )
   if (!isOurs) return error
+  if (error instanceof TimeoutError) {
+    // The node on the server knows only the time that was left when the call reached it.
+    error.message = error.message.replace(/within \d+ ms/, `within ${request.timeoutMs} ms`)
+  }
   return withOrigin(error as Error, { request, peer: (error as Partial<CallError>).peer, site })
 }
 

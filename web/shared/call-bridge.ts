@@ -26,6 +26,8 @@ export interface BridgedCall {
   readonly args: readonly unknown[]
   /** From a tab: the options of use() or all(). To a tab: `peer` is the caller. */
   readonly options: object
+  /** From a tab: the server's `clock.uptime()` at which the time of the call is up. */
+  readonly timeoutAt?: number | undefined
   readonly isForAll?: boolean
   readonly idempotent?: boolean | undefined
   /** Whether its service is one of defineService(). */
@@ -39,6 +41,8 @@ export interface BridgeOptions {
   readonly accept?: (value: unknown, isStream: boolean) => unknown
   /** Completes the error with which the call fails. */
   readonly explain?: (error: unknown) => unknown
+  /** Starts a timer for the first answer of the other end. @returns a function that stops it. */
+  readonly startTimer?: (fail: (error: Error) => void) => () => void
 }
 
 /** What one end does with the calls of the other one. */
@@ -69,6 +73,7 @@ export class CallBridge {
     let untakenCount = 0
     const forget = (): boolean => {
       stopListening()
+      stopTimer?.()
       return this.#outgoing.delete(id)
     }
     const fail = (error: unknown): void => {
@@ -98,9 +103,11 @@ export class CallBridge {
     }
     filler.left = () => forget() && this.#send('cancel', id)
     const stopListening = onAbort(signal, () => fail(undefined))
+    const stopTimer = options.startTimer?.(fail)
     // Validators may be asynchronous, and no value may overtake another one.
     let last = begin().catch(fail)
     this.#outgoing.set(id, (step) => {
+      stopTimer?.()
       if (step.step === 'value' && ++untakenCount > WINDOW) {
         fail(new CallError('result', 'more values came than were asked for'))
       } else last = last.then(() => take(step)).catch(fail)

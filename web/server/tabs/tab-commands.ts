@@ -11,6 +11,7 @@ import {
   objectOf,
   type Shape,
   TEXT,
+  TRUE,
 } from '../../../json/command-schemas.ts'
 import { NODE_COMMANDS } from '../../../json/commands.ts'
 import { UsageError } from '../../../src/index.ts'
@@ -62,6 +63,7 @@ export const TAB_COMMANDS: Readonly<Record<string, Shape>> = {
       serve: objectOf({ needed: { name: NAME, methods: METHODS }, optional: { isExact: BOOLEAN } }),
     },
   },
+  catchUp: { needed: { catchUp: TRUE } },
   withdraw: { needed: { withdraw: NAME } },
   ...OPERATION_COMMANDS,
   ...NODE_COMMANDS,

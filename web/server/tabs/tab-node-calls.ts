@@ -2,8 +2,9 @@
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { measureJson } from '../../../protocol/base/json-size.ts'
-import type { Lyre } from '../../../src/index.ts'
-import { listsOf } from '../../../src/libraries/kit.ts'
+import { type Lyre, TimeoutError } from '../../../src/index.ts'
+import { listsOf, type NodeClock } from '../../../src/libraries/kit.ts'
+import { hubOf } from '../../../src/libraries/services/call-hub.ts'
 import {
   type AnyService,
   all,
@@ -37,15 +38,18 @@ const VALUE_BYTES = 64
 /** The calls of one tab. */
 export class TabNodeCalls {
   readonly #lyre: Lyre
+  /** The clock of the server, whose timers also run while the node of the tab is paused. */
+  readonly #clock: NodeClock
   readonly #bridge: CallBridge
   readonly #served = new Map<unknown, Serving>()
   #memoryBytes = 0
 
-  constructor(lyre: Lyre, send: (line: TabLine) => void) {
+  constructor(lyre: Lyre, clock: NodeClock, send: (line: TabLine) => void) {
     this.#lyre = lyre
+    this.#clock = clock
     this.#bridge = new CallBridge({
       send: (call) => send({ call }),
-      run: (call, signal) => this.#call(call, signal),
+      run: (call, signal, ended) => this.#callInTime(call, signal, ended),
     })
     // The first call of servers() subscribes the node to the services of its peers.
     listsOf(lyre).peek(() => servers(lyre))
@@ -85,6 +89,21 @@ export class TabNodeCalls {
         this.#memoryBytes -= bytes
       })
     }
+  }
+
+  /** A call gets only the time that it has not spent on its way from the tab. */
+  #callInTime(call: BridgedCall, signal: AbortSignal, ended: Promise<void>): unknown {
+    if (typeof call.timeoutAt !== 'number') return this.#call(call, signal)
+    const timeoutMs = Math.floor(call.timeoutAt - this.#clock.uptime())
+    if (!(timeoutMs > 0)) {
+      throw new TimeoutError('the call reached the server of this page too late, and has not run')
+    }
+
+    const answer = this.#call({ ...call, options: { ...call.options, timeoutMs } }, signal)
+    // A paused node also has to cancel the call, which may wait in a queue of its callee.
+    const stopTimer = this.#clock.schedule(timeoutMs + 1, () => hubOf(this.#lyre).handleTimeout())
+    void ended.then(stopTimer)
+    return answer
   }
 
   #call(call: BridgedCall, signal: AbortSignal): unknown {

@@ -72,7 +72,9 @@ export class TabNode {
     this.#ages = new ValueAges(parent)
     const identity = { name, headers: { ...headers, [BROWSER_HEADER]: parent.uuid } }
     this.#lyre = parent.createSibling({ ...identity, via: 'tab', host: this.#host.host })
-    this.#calls = new TabNodeCalls(this.#lyre, (line) => lines.send(withLongData(line)))
+    this.#calls = new TabNodeCalls(this.#lyre, parent.clock, (line) =>
+      lines.send(withLongData(line)),
+    )
     for (const type of EVENT_TYPES) this.#lyre.on(type, this.#forward, this)
     this.#lyre.on('heard', this.#forwardHeard, this)
   }
@@ -80,7 +82,8 @@ export class TabNode {
   async start(): Promise<TabLine> {
     await this.#lyre.start({ signal: this.#leaving.signal })
     const { endpoint, headers } = this.#lyre
-    return { ...identityOf(this.#lyre), endpoint, headers, isReadOnly: this.#isReadOnly }
+    const now = this.#parent.clock.uptime()
+    return { ...identityOf(this.#lyre), endpoint, headers, now, isReadOnly: this.#isReadOnly }
   }
 
   /** Commands take effect in their order. For backpressure, the reply to a send waits until congested queues drain. */
@@ -88,6 +91,7 @@ export class TabNode {
     if (this.#isReadOnly && !READING.includes(command.verb)) throw new UsageError(READ_ONLY)
     if (this.#calls.run(command.fields)) return undefined
     if (command.verb === 'stop') throw new UsageError('a tab leaves with its last post')
+    if (command.verb === 'catchUp') return this.#catchUp()
     if (command.verb === 'waitForPeers') return this.#waitForPeers(command)
     const reply = runCommand(this.#lyre, command, this.#leaving.signal)
     const {
@@ -113,6 +117,13 @@ export class TabNode {
     // Wakes the node only after stop() has begun. Otherwise it would reconnect to the peers that have expired it.
     this.#parent.clock.defer(() => this.#host.wake())
     await this.#lyre.stop()
+  }
+
+  /** Resolves when the node has read what arrived while it was paused. */
+  #catchUp(): Promise<void> {
+    const { clock } = this.#parent
+    // The node resumes its sockets in this turn of the event loop, and reads them in the next.
+    return new Promise((resolve) => clock.defer(() => clock.defer(resolve)))
   }
 
   async #waitForPeers(command: Command): Promise<CommandReply> {
