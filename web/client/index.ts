@@ -21,6 +21,7 @@ import type {
 } from '../../src/libraries/services/service.ts'
 import { READ_ONLY } from '../shared/tab-protocol.ts'
 import { BrowserLyre, type JoinOptions, warnInTab } from './browser-lyre.ts'
+import { trackHotUpdates } from './hot-reload.ts'
 import { ROOT } from './server-url-and-token.ts'
 import { callsOf, type TabCalls } from './tab-calls.ts'
 
@@ -49,7 +50,9 @@ const ALL_OPTIONS = { timeoutMs: true, findMs: true, signal: true }
 export function join(options?: JoinOptions): Promise<BrowserLyre> {
   const warning = `join() still waits for ${ROOT}lyre/: start or upgrade Lyre's server, or forward that path to it`
   const timer = setTimeout(() => console.warn(warning), JOIN_WARNING_MS)
-  return BrowserLyre.join(options).finally(() => clearTimeout(timer))
+  return BrowserLyre.join(options)
+    .then(trackHotUpdates)
+    .finally(() => clearTimeout(timer))
 }
 
 /** Returns the methods of a service. Each call goes to `peer`, or to the least busy one that serves it. */
