@@ -53,15 +53,18 @@ export type BrowserEvents = Omit<LyreEvents, 'start'> & {
   connection: (event: ConnectionState) => void
 }
 
+/** The result of join(), also out of Vue's `ref()`, whose type drops the private members. */
+export type JoinedTab = Pick<BrowserLyre, keyof BrowserLyre>
+
 /** For each BrowserLyre, an adapter with the clock that warnOfUnknownOptions() needs and BrowserLyre does not expose. */
-const warningNodes = new WeakMap<BrowserLyre, WarningNode>()
+const warningNodes = new WeakMap<JoinedTab, WarningNode>()
 
 /** Gives the maps of a tab access to its connection, so that they can send their own commands. */
-export const requestsOf = new WeakMap<BrowserLyre, Connection['request']>()
+export const requestsOf = new WeakMap<JoinedTab, Connection['request']>()
 
 /** Lets a tab warn of unknown options, as a node does. */
 export function warnInTab<Options extends object>(
-  lyre: BrowserLyre,
+  lyre: JoinedTab,
   call: string,
   options: Options,
   names: NamesFor<Options>,

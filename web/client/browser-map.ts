@@ -17,7 +17,7 @@ import type {
 } from '../../src/libraries/maps/types.ts'
 import { type KeySchemas, KeyValidators } from '../../src/node/values/key-schemas.ts'
 import { READ_ONLY, type TabLine } from '../shared/tab-protocol.ts'
-import { type BrowserLyre, requestsOf, valueToJson } from './browser-lyre.ts'
+import { type JoinedTab, requestsOf, valueToJson } from './browser-lyre.ts'
 import { HAS_LEFT } from './connection.ts'
 import { MapCopy } from './map-replica.ts'
 import { replyWithin } from './reply-timeouts.ts'
@@ -44,7 +44,7 @@ export interface BrowserMap<Keys extends KeySchemas = KeySchemas>
  * @throws UsageError if an argument is wrong, or if the server has reached its limit of open maps.
  */
 export async function openMap<Keys extends KeySchemas = KeySchemas>(
-  lyre: BrowserLyre,
+  lyre: JoinedTab,
   name: string,
   options: Pick<MapOptions<Keys>, 'keys'> = {},
 ): Promise<BrowserMap<Keys>> {
@@ -65,7 +65,7 @@ interface Watcher {
 
 class TabMap implements BrowserMap {
   readonly name: string
-  readonly #lyre: BrowserLyre
+  readonly #lyre: JoinedTab
   readonly #validators: KeyValidators | undefined
   readonly #copy: MapCopy
   readonly #watchers = new Set<Watcher>()
@@ -73,7 +73,7 @@ class TabMap implements BrowserMap {
   /** Why the copy is not up to date. */
   #failure: string | undefined
 
-  constructor(lyre: BrowserLyre, name: string, validators: KeyValidators | undefined) {
+  constructor(lyre: JoinedTab, name: string, validators: KeyValidators | undefined) {
     this.name = name
     this.#lyre = lyre
     this.#validators = validators

@@ -10,11 +10,11 @@ import {
   KeyValidators,
 } from '../../src/node/values/key-schemas.ts'
 import type { ValueOptions } from '../../src/node/values/values.ts'
-import { type BrowserLyre, valueToJson } from './browser-lyre.ts'
+import { type JoinedTab, valueToJson } from './browser-lyre.ts'
 
 /** The result of typedValues(). Its methods are those of the tab, for keys with a validator. */
 export interface BrowserValues<Keys> extends Pick<TypedValues<Keys>, 'values'> {
-  readonly lyre: BrowserLyre
+  readonly lyre: JoinedTab
   /** Undefined deletes the value. @throws UsageError if the key or the value is invalid. */
   set<Key extends KeyOf<Keys>>(
     key: Key,
@@ -26,7 +26,7 @@ export interface BrowserValues<Keys> extends Pick<TypedValues<Keys>, 'values'> {
 }
 
 /** By tab and validators, so that a component may call typedValues() in each render. */
-const known = new WeakMap<BrowserLyre, WeakMap<KeySchemas, object>>()
+const known = new WeakMap<JoinedTab, WeakMap<KeySchemas, object>>()
 
 /**
  * The live values of a tab with types: `typedValues(lyre, { limit: z.number() })`. A value of a
@@ -34,7 +34,7 @@ const known = new WeakMap<BrowserLyre, WeakMap<KeySchemas, object>>()
  * @throws UsageError if a pattern or a validator is wrong.
  */
 export function typedValues<Keys extends KeySchemas>(
-  lyre: BrowserLyre,
+  lyre: JoinedTab,
   keys: Keys,
 ): BrowserValues<Keys> {
   if (typeof lyre?.values !== 'function') {
@@ -48,7 +48,7 @@ export function typedValues<Keys extends KeySchemas>(
 }
 
 /** A plain object, because private fields fail behind the Proxy of a framework. */
-function createValues(lyre: BrowserLyre, validators: KeyValidators): object {
+function createValues(lyre: JoinedTab, validators: KeyValidators): object {
   const validated = new ValidatedValues(lyre, validators, warnOnce(lyre, validators))
   return {
     lyre,
@@ -71,7 +71,7 @@ function createValues(lyre: BrowserLyre, validators: KeyValidators): object {
 }
 
 /** Warns of a peer's key only once, until its value is valid or gone. */
-function warnOnce(lyre: BrowserLyre, validators: KeyValidators): InvalidHandler {
+function warnOnce(lyre: JoinedTab, validators: KeyValidators): InvalidHandler {
   const reported = new Set<string>()
   lyre.on('value', (event) => {
     const { key, value } = event

@@ -20,7 +20,7 @@ import type {
   ServiceDefinition,
 } from '../../src/libraries/services/service.ts'
 import { READ_ONLY } from '../shared/tab-protocol.ts'
-import { BrowserLyre, type JoinOptions, warnInTab } from './browser-lyre.ts'
+import { BrowserLyre, type JoinedTab, type JoinOptions, warnInTab } from './browser-lyre.ts'
 import { trackHotUpdates } from './hot-reload.ts'
 import { ROOT } from './server-url-and-token.ts'
 import { callsOf, type TabCalls } from './tab-calls.ts'
@@ -34,7 +34,13 @@ export { methodOf } from '../../src/libraries/services/remote-proxy.ts'
 export { defineService, inferService, service } from '../../src/libraries/services/service.ts'
 export { type LyreEvent, text } from '../../src/node/reporting/events.ts'
 export type { TypedValue, TypedValueEvent } from '../../src/node/typed-values.ts'
-export type { BrowserEvents, BrowserLyre, ConnectionState, JoinOptions } from './browser-lyre.ts'
+export type {
+  BrowserEvents,
+  BrowserLyre,
+  ConnectionState,
+  JoinedTab,
+  JoinOptions,
+} from './browser-lyre.ts'
 export { type BrowserMap, openMap } from './browser-map.ts'
 export { type BrowserValues, typedValues } from './browser-values.ts'
 export type { Store } from './store.ts'
@@ -57,7 +63,7 @@ export function join(options?: JoinOptions): Promise<BrowserLyre> {
 
 /** Returns the methods of a service. Each call goes to `peer`, or to the least busy one that serves it. */
 export function use<Methods extends object>(
-  lyre: BrowserLyre,
+  lyre: JoinedTab,
   service: AnyService<Methods>,
   options: UseOptions = {},
 ): Remote<Methods> {
@@ -73,7 +79,7 @@ export function use<Methods extends object>(
 
 /** Like use(), with a reply from each peer that serves the service. */
 export function all<Methods extends object>(
-  lyre: BrowserLyre,
+  lyre: JoinedTab,
   service: AnyService<Methods>,
   options: AllOptions = {},
 ): RemoteOfAll<Methods> {
@@ -91,7 +97,7 @@ export function all<Methods extends object>(
  * @throws UsageError if it serves the service already, or can only read.
  */
 export function serve<Methods extends object, Called extends object = Methods>(
-  lyre: BrowserLyre,
+  lyre: JoinedTab,
   service: ServiceDefinition<Called, Methods>,
   handlers: Implementation<Methods>,
   options?: ServeOptions,
@@ -99,14 +105,14 @@ export function serve<Methods extends object, Called extends object = Methods>(
 // This overload stays last, because Parameters<typeof serve> sees only the last overload, and programs that use service() may rely on it.
 /** Serves a result of service(). @deprecated Use defineService() and callContext(). */
 export function serve<Methods extends object>(
-  lyre: BrowserLyre,
+  lyre: JoinedTab,
   service: Service<Methods>,
   handlers: Handlers<Methods>,
   options?: ServeOptions,
 ): Serving
 /** Serves a result of either function. */
 export function serve(
-  lyre: BrowserLyre,
+  lyre: JoinedTab,
   service: AnyService,
   handlers: object,
   options: ServeOptions = {},
@@ -129,7 +135,7 @@ export function callContext(): CallContext {
   )
 }
 
-function callsOfTab(lyre: BrowserLyre): TabCalls {
+function callsOfTab(lyre: JoinedTab): TabCalls {
   const calls = callsOf.get(lyre)
   if (calls !== undefined) return calls
   throw new UsageError(

@@ -7,7 +7,7 @@ import { UsageError } from '../../src/errors.ts'
 import type { MapEntry, TypedMapEntry } from '../../src/libraries/maps/types.ts'
 import type { TypedValue } from '../../src/node/typed-values.ts'
 import type { KeySchemas, PatternOf } from '../../src/node/values/key-schemas.ts'
-import type { BrowserLyre, ConnectionState } from './browser-lyre.ts'
+import type { ConnectionState, JoinedTab } from './browser-lyre.ts'
 import type { BrowserMap } from './browser-map.ts'
 import type { BrowserValues } from './browser-values.ts'
 import { type Store, storeOf } from './store.ts'
@@ -20,12 +20,12 @@ export function valueStore<Keys, Pattern extends PatternOf<Keys> = '*'>(
   key?: Pattern,
 ): Store<readonly TypedValue<Keys, Pattern>[]>
 /** The values of peers: those of a key, of a pattern such as `room/*`, or all. */
-export function valueStore(lyre: BrowserLyre, key?: string): Store<readonly PeerValue[]>
+export function valueStore(lyre: JoinedTab, key?: string): Store<readonly PeerValue[]>
 export function valueStore(
-  source: { values(key?: string): PeerValue[]; readonly lyre?: BrowserLyre },
+  source: { values(key?: string): PeerValue[]; readonly lyre?: JoinedTab },
   pattern = '*',
 ): Store<readonly unknown[]> {
-  const lyre = source?.lyre ?? (source as BrowserLyre)
+  const lyre = source?.lyre ?? (source as JoinedTab)
   if (typeof lyre?.peers !== 'function' || typeof pattern !== 'string') {
     throw new UsageError(
       'valueStore() takes the result of await join() or of typedValues(), and a key',
@@ -92,7 +92,7 @@ export function mapStore(map: BrowserMap, pattern = '*'): Store<readonly unknown
 }
 
 /** Whether the tab is connected to its server. */
-export function connectionStore(lyre: BrowserLyre): Store<ConnectionState> {
+export function connectionStore(lyre: JoinedTab): Store<ConnectionState> {
   if (lyre?.connection === undefined) {
     throw new UsageError('connectionStore() takes the result of await join()')
   }
