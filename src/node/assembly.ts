@@ -16,6 +16,8 @@ import { Channels } from './channels/channels.ts'
 import type { WithPeerGroups } from './channels/peer-channels.ts'
 import { Commands } from './commands.ts'
 import type { NodeContext } from './context.ts'
+import type { Describer, WithDescriber } from './descriptions/describer.ts'
+import type { PeerDescriptions, WithDescriptions } from './descriptions/description-watch.ts'
 import { type DeviceGate, membershipOf } from './devices/device-gate.ts'
 import type { WithDevice } from './devices/device-node.ts'
 import { createDeviceNode, type DeviceNode } from './devices/device-node.ts'
@@ -52,6 +54,8 @@ import { Values } from './values/values.ts'
 /** The internals of one node. Libraries and features reach them with internalsOf(), each through its own interface. */
 export class NodeAssembly
   implements
+    WithDescriber,
+    WithDescriptions,
     WithDevice,
     WithListeners,
     WithLists,
@@ -98,6 +102,8 @@ export class NodeAssembly
   channels: Channels | undefined
   values: Values | undefined
   watches: StatusWatches | undefined
+  describer: Describer | undefined
+  descriptions: PeerDescriptions | undefined
   #lists: Lists | undefined
 
   readonly #lyre: PublicNode

@@ -4,6 +4,7 @@ import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { Waiters } from '../base/waiters.ts'
 import type { Host } from '../host/host.ts'
 import type { Channels } from './channels/channels.ts'
+import type { Describer } from './descriptions/describer.ts'
 import type { Rights } from './devices/rights.ts'
 import type { Driver } from './driver.ts'
 import type { PublicNode } from './public-node.ts'
@@ -30,6 +31,7 @@ interface DispatchingNode {
   readonly siblings: Siblings | undefined
   readonly channels: Channels | undefined
   readonly values: Values | undefined
+  readonly describer: Describer | undefined
   readonly watches: StatusWatches | undefined
 }
 
@@ -85,6 +87,7 @@ export class Dispatcher {
     this.#node.values?.handleEvent(given)
     if (given.type !== 'whisper' && given.type !== 'shout') {
       this.#node.statusReporter.handleEvent(given)
+      this.#node.describer?.handleEvent(given)
       this.#node.watches?.handleEvent(given)
     }
     if (event === undefined || this.#isHidden(event)) {

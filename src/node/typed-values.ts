@@ -2,8 +2,10 @@
 
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import { decodeValue, encodeValueOrThrow } from '../../protocol/values/values.ts'
+import { jsonSchemaOf } from '../base/json-schema.ts'
 import { warnOfMqttPattern } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
+import { describerOf } from './descriptions/describer.ts'
 import type { FindOptions, Found } from './list-queries.ts'
 import type { Lyre } from './lyre.ts'
 import type { ValueEvent } from './reporting/events.ts'
@@ -81,17 +83,33 @@ export function typedValues<Keys extends KeySchemas>(lyre: Lyre, keys: Keys): Ty
 class NodeValues extends ValidatedValues {
   readonly #lyre: Lyre
   readonly #validators: KeyValidators
+  #isWriter = false
 
   constructor(lyre: Lyre, validators: KeyValidators) {
     super(lyre, validators, (found, text) => InvalidValues.of(lyre).add(found, validators, text))
     this.#lyre = lyre
     this.#validators = validators
+    this.#describe()
   }
 
   set(key: string, value: unknown, options?: ValueOptions): void {
     if (value === undefined) this.#validators.checkKey(key)
     else this.#validators.check(key, asReceived(value))
     this.#lyre.set(key, value, options)
+    if (this.#isWriter) return
+    this.#isWriter = true
+    this.#describe()
+  }
+
+  /** A program may read a key of its peers with other validators, so those that write win. */
+  #describe(): void {
+    const describer = describerOf(this.#lyre)
+    for (const key of this.#validators.patterns) {
+      const id = `value ${key}`
+      if (!this.#isWriter && describer?.has(id)) continue
+      const validator = this.#validators.declaredFor(key)
+      describer?.set(id, () => ({ values: [{ key, schema: jsonSchemaOf(validator) }] }))
+    }
   }
 
   async findValues(pattern = '*', options?: FindOptions): Promise<Found<PeerValue>> {

@@ -7,6 +7,7 @@ import { PendingWrites } from '../../../protocol/maps/pending-writes.ts'
 import { type Lyre, onAbort, pause, perNode, Scope, UsageError } from '../kit.ts'
 import { Authority } from './access-control.ts'
 import { MapClock } from './clock.ts'
+import { describeMap } from './description.ts'
 import { EarlyChannel } from './early-channel.ts'
 import { OpenMap } from './map.ts'
 import { MapFile } from './map-file.ts'
@@ -49,6 +50,7 @@ export async function openMapWith(
   try {
     signal?.throwIfAborted()
     if (lyre.state !== 'started') throw stopping()
+    describeMap(scope, name, settings)
     const map = await load(hash, scope, name, settings)
     await map.open()
     scope.signal.throwIfAborted()

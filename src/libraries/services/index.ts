@@ -9,7 +9,14 @@ import type { CallContext, ContextStore, ServeOptions } from './handlers.ts'
 import { type Handlers, type Implementation, type Serving, startServing } from './serve.ts'
 import type { AnyService, Service, ServiceDefinition } from './service.ts'
 
+export type {
+  Description,
+  MethodDescription,
+  SettingDescription,
+  ValueDescription,
+} from '../../../protocol/descriptions/descriptions.ts'
 export type { SchemaIssue, SchemaResult, StandardSchema } from '../kit.ts'
+export { type DescriptionWatch, watchDescriptions } from '../kit.ts'
 export type { Server } from './announcements.ts'
 export type { Reply } from './call-to-all.ts'
 export {

@@ -5,11 +5,13 @@ import {
   type Closable,
   checkNode,
   closable,
+  describerOf,
   type Lyre,
   UsageError,
   warnOfUnknownOptions,
 } from '../kit.ts'
 import { hubOf } from './call-hub.ts'
+import { describeMethods } from './description.ts'
 import { type CallContext, checkServed, methodsOf, type ServedService } from './handlers.ts'
 import { optionsOf } from './service.ts'
 
@@ -74,10 +76,16 @@ export function startServing(lyre: Lyre, served: ServedService): Serving {
   }
   hub.serve({ name, isExact: service.isExact === true, methods }, new Set(single))
   services.set(name, served)
+
+  const isDescribed = methods.some((method) => optionsOf(service, method).arguments)
+  const describer = isDescribed ? describerOf(lyre) : undefined
+  describer?.set(`service ${name}`, () => ({ methods: describeMethods(service) }))
+
   const close = (): void => {
     if (services.get(name) !== served) return
     services.delete(name)
     hub.withdraw(name)
+    describer?.delete(`service ${name}`)
   }
   return { ...closable(close), stop: close }
 }

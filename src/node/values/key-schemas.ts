@@ -141,6 +141,12 @@ export class KeyValidators {
     return ofKey ?? this.#ofPatterns.find(({ pattern }) => matches(pattern, key))?.schema
   }
 
+  /** The validator that was given for one of `patterns`. */
+  declaredFor(name: string): StandardSchema | undefined {
+    const ofKey = this.#ofKeys.get(name)
+    return ofKey ?? this.#ofPatterns.find(({ pattern }) => pattern === name)?.schema
+  }
+
   /** Never throws, because the value may come from a peer. A key without a validator is a failure. */
   validate(key: string, value: unknown): Validated {
     const schema = this.schemaOf(key)

@@ -43,6 +43,7 @@ const OPENS = {
   openFence: ['pump'],
   watchLeader: ['pump', nothing],
   watchServers: [nothing],
+  watchDescriptions: [nothing],
   offers: ['G', nothing],
   privateOffers: [nothing],
   publish: ['G', ['/photos']],
