@@ -24,6 +24,7 @@ export type {
   MapStatus,
   MapSyncOptions,
   MapWaitOptions,
+  MissingAt,
   PeerMap,
   ReviewedEntry,
   SharedMap,
@@ -31,6 +32,12 @@ export type {
   ValueMapOptions,
 } from './types.ts'
 
+/** Opens a map that returns the defaults of its validators for keys without a valid value. */
+export function openMap<Keys extends KeySchemas>(
+  lyre: Lyre,
+  name: string,
+  options: MapOptions<Keys> & { readonly keys: Keys; readonly defaults: true },
+): Promise<SharedMap<Keys, true>>
 /**
  * Opens a map: keys and values that each node keeps on its disk and may change, also while it is alone. It starts the node, and resolves
  * when it has caught up with all nodes that have the map open. The warning `map-behind` names those that have not answered.

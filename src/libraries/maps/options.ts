@@ -19,6 +19,7 @@ import {
   validatorsOf,
   type WaitLimits,
 } from '../kit.ts'
+import { Defaults } from './defaults.ts'
 import { MapError } from './errors.ts'
 import type {
   MapOptions,
@@ -36,6 +37,8 @@ const MESSAGE_BYTES_MIN = 4 * PIECE_BYTES
 
 export interface MapSettings {
   readonly validators: KeyValidators | undefined
+  /** Undefined without the option `defaults`. */
+  readonly defaults: Defaults | undefined
   readonly isHolder: boolean
   readonly findMs: number | undefined
   readonly signal: AbortSignal | undefined
@@ -55,11 +58,12 @@ export function settingsOf(
   refuseUnknownOptions('openMap()', options, {
     keys: true,
     schema: true,
+    defaults: true,
     memory: true,
     findMs: true,
     signal: true,
   })
-  const { keys, schema, memory = false, findMs, signal } = options
+  const { keys, schema, defaults = false, memory = false, findMs, signal } = options
   if (keys !== undefined && schema !== undefined) {
     throw new UsageError(
       "openMap() takes keys or schema: name the validator of all other keys '*' in keys",
@@ -74,8 +78,17 @@ export function settingsOf(
   if (lyre.limits.messageBytesMax < MESSAGE_BYTES_MIN) {
     throw new UsageError(`a map needs a limits.messageBytesMax of at least ${MESSAGE_BYTES_MIN}`)
   }
+
+  const validators = keys === undefined ? validatorsOf(schema) : new KeyValidators(keys)
+  checkType('defaults', defaults, 'boolean')
+  if (defaults && validators === undefined) {
+    throw new UsageError(
+      'defaults needs validators: add keys, such as { limit: z.number().default(20) }',
+    )
+  }
   return {
-    validators: keys === undefined ? validatorsOf(schema) : new KeyValidators(keys),
+    validators,
+    defaults: defaults && validators ? new Defaults(validators) : undefined,
     isHolder: !memory,
     findMs: findMs === undefined ? undefined : checkNumber('findMs', findMs, { min: 0 }),
     signal: checkSignal(signal),

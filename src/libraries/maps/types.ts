@@ -22,6 +22,11 @@ export interface MapOptions<Keys extends KeySchemas = KeySchemas> {
    * these keys, and only valid values. Default: all keys, with any value.
    */
   readonly keys?: Keys | undefined
+  /**
+   * If a key has no valid value, get(), entries() and watch() give the default of its validator,
+   * such as `z.number().default(20)`. Nothing is written. Default: false.
+   */
+  readonly defaults?: boolean | undefined
   /** Keeps the map only in memory. A write then resolves when another node has stored it. Default: false. */
   readonly memory?: boolean | undefined
   /** How long openMap() looks for a node that has the map open. Default: until all nodes have answered. */
@@ -65,11 +70,22 @@ export interface MapEntry<Value = unknown> {
   readonly writtenAt: number
   /** How much time the value has left. Missing if it does not expire. */
   readonly expiresInMs?: number
+  /** Set if the value is the validator's default. `writer` is then empty, and `writtenAt` 0. */
+  readonly isDefault?: true
 }
 
 /** An entry whose key matches `Pattern`. Checking `key` narrows the type of `value`. */
 export type TypedMapEntry<Keys, Pattern = '*', Missing = never> = Omit<MapEntry, 'key' | 'value'> &
   KeyedValue<Keys, PatternsAt<Keys, Pattern>, Missing>
+
+/** `undefined`, unless the map returns defaults and each key of the pattern has one. */
+export type MissingAt<Keys, Pattern, HasDefaults> = HasDefaults extends true
+  ? undefined extends InputAt<Keys, PatternsAt<Keys, Pattern>>
+    ? unknown extends InputAt<Keys, PatternsAt<Keys, Pattern>>
+      ? undefined
+      : never
+    : undefined
+  : undefined
 
 /** An entry with its signer. `value` is undefined for a deleted or expired key. */
 export interface ReviewedEntry extends MapEntry {
@@ -145,12 +161,14 @@ export interface PeerMap {
 }
 
 /** An open map. After close(), and after its node has stopped, its methods fail with a UsageError, except status() and close(). */
-export interface SharedMap<Keys extends KeySchemas = KeySchemas>
-  extends EventEmitter<MapEvents>,
+export interface SharedMap<
+  Keys extends KeySchemas = KeySchemas,
+  HasDefaults extends boolean = false,
+> extends EventEmitter<MapEvents>,
     AsyncDisposable {
   readonly name: string
   /** A copy of the value of a key, or undefined. @throws UsageError if the key is wrong. */
-  get<Key extends KeyOf<Keys>>(key: Key): OutputAt<Keys, Key> | undefined
+  get<Key extends KeyOf<Keys>>(key: Key): OutputAt<Keys, Key> | MissingAt<Keys, Key, HasDefaults>
   /** The keys with a value that match a pattern, sorted. A `*` stands for any text. Default: all. */
   entries<Pattern extends PatternOf<Keys> = '*'>(pattern?: Pattern): TypedMapEntry<Keys, Pattern>[]
   /**
@@ -159,7 +177,7 @@ export interface SharedMap<Keys extends KeySchemas = KeySchemas>
    */
   watch<Pattern extends PatternOf<Keys>>(
     pattern: Pattern,
-    listener: (entry: TypedMapEntry<Keys, Pattern, undefined>) => void,
+    listener: (entry: TypedMapEntry<Keys, Pattern, MissingAt<Keys, Pattern, HasDefaults>>) => void,
   ): Subscription
   /**
    * Writes a key. It resolves when the value is on the disk of this node, and get() shows it from then on. With `memory`, it resolves

@@ -6,6 +6,7 @@ import type { Proposal } from '../../../protocol/maps/maps.ts'
 import { decodeValue } from '../../../protocol/values/values.ts'
 import type { KeyValidators } from '../kit.ts'
 import type { MapContext } from './context.ts'
+import type { Defaults } from './defaults.ts'
 import type { MapSettings } from './options.ts'
 import type { MapConflict, MapEntry, ReviewedEntry } from './types.ts'
 
@@ -22,6 +23,7 @@ interface Watcher {
 export class View {
   readonly #context: MapContext
   readonly #validators: KeyValidators | undefined
+  readonly #defaults: Defaults | undefined
   readonly #watchers = new Set<Watcher>()
   /**
    * The last authorized entry of each key, on a node without a disk. Kept apart from the table, which also has the unauthorized entries
@@ -29,9 +31,10 @@ export class View {
    */
   readonly #admitted: Map<string, Entry> | undefined
 
-  constructor(context: MapContext, { validators, isHolder }: MapSettings) {
+  constructor(context: MapContext, { validators, defaults, isHolder }: MapSettings) {
     this.#context = context
     this.#validators = validators
+    this.#defaults = defaults
     context.scope.own(() => this.#watchers.clear())
     const { rights } = context.authority
     this.#admitted = isHolder || !rights.hasDevices ? undefined : new Map()
@@ -41,7 +44,8 @@ export class View {
 
   get(key: string): unknown {
     const entry = (this.#admitted ?? this.#context.table).get(key)
-    return entry && this.#visibleOf(entry)
+    const value = entry && this.#visibleOf(entry)
+    return value === undefined ? this.#defaults?.entryOf(key)?.value : value
   }
 
   /** The entry with the value that the next write replaces. It may be a write of this node that is not saved yet. */
@@ -58,6 +62,11 @@ export class View {
   }
 
   entries(pattern: string): MapEntry[] {
+    const stored = this.#storedEntries(pattern)
+    return this.#defaults?.addTo(stored, pattern) ?? stored
+  }
+
+  #storedEntries(pattern: string): MapEntry[] {
     return this.#matching(pattern).flatMap((entry) => {
       const value = this.#visibleOf(entry)
       return value === undefined ? [] : this.#describe(entry, value)
@@ -93,6 +102,9 @@ export class View {
     const watcher = { pattern, listener, shown: new Set<string>() }
     this.#watchers.add(watcher)
     for (const entry of this.#matching(pattern)) if (hasValue(entry)) this.#show(watcher, entry)
+    for (const entry of this.#defaults?.missingFrom(this.#storedEntries(pattern), pattern) ?? []) {
+      this.#context.scope.defer(() => this.#watchers.has(watcher) && listener(entry))
+    }
     return () => void this.#watchers.delete(watcher)
   }
 
@@ -128,7 +140,8 @@ export class View {
       const value = this.#visibleOf(entry)
       if (value !== undefined) watcher.shown.add(entry.key)
       else if (!watcher.shown.delete(entry.key)) return
-      watcher.listener(this.#describe(entry, value))
+      const fallback = value === undefined ? this.#defaults?.entryOf(entry.key) : undefined
+      watcher.listener(fallback ?? this.#describe(entry, value))
     })
   }
 
