@@ -1,6 +1,7 @@
 /** What bundlers, servers and the compiler get of `lyre/browser` and `lyre/services`. */
 
 import { writeFileSync } from 'node:fs'
+import { builtinModules } from 'node:module'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { type BuildOptions, build } from 'esbuild'
@@ -31,10 +32,23 @@ t.test('Jest with jsdom, Electron and servers get the services of Node.js', asyn
   }
 })
 
+t.test('a program for Node.js can be bundled with the settings for browsers', async (t) => {
+  const program = `import { CallError, defineService, use } from 'lyre/services'
+    import { createLyre } from 'lyre'
+    const lyre = createLyre({ interface: '127.0.0.1' })
+    lyre.start()
+      .then(() => use(lyre, defineService('absent'), { findMs: 0 }).ask())
+      .catch((error) => console.log(error instanceof CallError))
+      .then(() => lyre.stop())`
+  const options: BuildOptions = { format: 'cjs', external: ['node:*', ...builtinModules] }
+  writeFileSync(join(project, 'program.cjs'), await bundle(program, options))
+  t.match(await runProgram(project, process.execPath, ['program.cjs']), { stdout: 'true' })
+})
+
 t.test(
   'a server can load the client, and both kinds of services have the same names',
   async (t) => {
-    const program = `const names = (path) => Object.keys(require(path)).sort()
+    const program = `const names = (path) => Object.keys(require(path)).filter((name) => name !== 'switchToNode').sort()
     assert.deepEqual(names('./node_modules/lyre/dist/web/client/services.mjs'), names('lyre/services'))
     import('lyre/browser').then(({ join }) => assert.equal(join, require('lyre/browser').join))`
     t.match(await runProgram(project, process.execPath, ['-e', program]), { code: 0 })

@@ -15,6 +15,13 @@ export function builtPage() {
   }
 }
 
+/** The entry 'lyre' for a bundler with the settings for browsers. See web/client/services.ts. */
+const MAIN_ENTRY = `import { switchToNode } from '../web/client/services.mjs'
+import * as services from './services/index.mjs'
+export * from './index.bundler.mjs'
+switchToNode(services)
+`
+
 /** Writes the ES modules that users bundle into their pages. They share one copy of the client. */
 export function browserEntries() {
   const compile = (name, options) =>
@@ -37,6 +44,7 @@ export function browserEntries() {
       emit('index.js', "module.exports = require('./index.mjs')\n")
       emit('index.d.mts', "export * from './index.js'\n")
       emit('services.mjs', compile('services').replaceAll('./index.ts', './index.mjs'))
+      this.emitFile({ type: 'asset', fileName: 'src/index.browser.mjs', source: MAIN_ENTRY })
     },
   }
 }

@@ -66,8 +66,9 @@ export function entryFiles({ libraries, standIns, version }) {
     name: 'entry-files',
     generateBundle(_, bundle) {
       const emit = (fileName, source) => this.emitFile({ type: 'asset', fileName, source })
+      const sideEffects = ['./src/index.browser.mjs']
       // The benchmark reads the version of another build there.
-      emit('package.json', JSON.stringify({ type: 'commonjs', sideEffects: false, version }))
+      emit('package.json', JSON.stringify({ type: 'commonjs', sideEffects, version }))
       for (const name of Object.keys(libraries)) {
         const { exports } = bundle[`${name}.js`]
         const hasDefault = standIns.includes(name)

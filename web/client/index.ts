@@ -139,8 +139,7 @@ function callsOfTab(lyre: JoinedTab): TabCalls {
   const calls = callsOf.get(lyre)
   if (calls !== undefined) return calls
   throw new UsageError(
-    'in a page, services take the result of await join() of the same copy of Lyre. ' +
-      "If this bundle is for Node.js, give the bundler the condition 'node'",
+    'in a page, services take the result of await join() of the same copy of Lyre',
   )
 }
 

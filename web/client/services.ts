@@ -1,24 +1,31 @@
 // What bundlers for browsers get for 'lyre/services', so that pages can import the programs' files.
 
-import { UsageError } from './index.ts'
+import * as tab from './index.ts'
 
-export {
-  all,
-  CallError,
-  callContext,
-  defineService,
-  inferService,
-  methodOf,
-  serve,
-  service,
-  use,
-} from './index.ts'
+export { defineService, inferService, methodOf, service } from './index.ts'
 
-function needsNode(): never {
-  throw new UsageError(
-    'servers(), findServers() and watchServers() need Node.js, but this bundle is for browsers: ' +
-      "call all() in a tab, or give the bundler the condition 'node'",
-  )
+export let all = tab.all
+export let CallError = tab.CallError
+export let callContext = tab.callContext
+export let serve = tab.serve
+export let use = tab.use
+export let findServers = needsNode
+export let servers = needsNode
+export let watchServers = needsNode
+
+type NodeServices = typeof tab &
+  Record<'findServers' | 'servers' | 'watchServers', typeof needsNode>
+
+/**
+ * People also bundle programs for Node.js with the settings for browsers, as in Vite's library
+ * mode. Unlike a page, such a bundle has the entry 'lyre', which calls this.
+ */
+export function switchToNode(node: NodeServices): void {
+  ;({ all, CallError, callContext, serve, use, findServers, servers, watchServers } = node)
 }
 
-export { needsNode as findServers, needsNode as servers, needsNode as watchServers }
+function needsNode(): never {
+  throw new tab.UsageError(
+    'servers(), findServers() and watchServers() need Node.js: call all() in a tab',
+  )
+}
