@@ -1,6 +1,7 @@
 /** The page tells nodes that it has not heard yet from nodes that are not there. */
 
 import t from 'tap'
+import { NodeDescriptions } from '../../web/server/node-descriptions.ts'
 import { Overviews } from '../../web/server/operations/overview.ts'
 import { LiveView } from '../../web/server/view-models/live-view.ts'
 import { startDoors } from '../support/fleet.ts'
@@ -22,7 +23,7 @@ async function start(t, settings = {}) {
 t.test('on a slow link, the page is early until all nodes have answered', async (t) => {
   const { simulation, host, open } = await start(t, { links: { latencyMs: 400 } })
   const view = await open()
-  const overviews = new Overviews(host)
+  const overviews = new Overviews(host, new NodeDescriptions(host))
   for (let step = 0; step < 30; step++) {
     const [{ answers, nodes }, { isEarly, services }] = [view.viewModel({}), overviews.get()]
     if (!answers.isEarly) t.equal(nodes.length, 4)
@@ -51,7 +52,7 @@ t.test('the page names a node that the server cannot reach, until it can', async
 t.test('one early look of the page causes no warning for the program of its node', async (t) => {
   const { simulation, host, warnings, open } = await start(t)
   await open()
-  new Overviews(host).get()
+  new Overviews(host, new NodeDescriptions(host)).get()
   await simulation.run(10_000)
   t.same(warnings, [])
 })

@@ -1,5 +1,6 @@
 // What the Operate view and its server exchange.
 
+import type { Description } from '../../protocol/descriptions/descriptions.ts'
 import type { RoleStatus } from '../../src/libraries/leaders/types.ts'
 import type { PeerMap } from '../../src/libraries/maps/types.ts'
 
@@ -63,6 +64,12 @@ export interface FeedRow {
   }[]
 }
 
+/** The methods and settings that some nodes describe. Their schemas are unchecked. */
+export interface DescriptionRow extends Omit<Description, 'values'> {
+  /** The uuids of the nodes. */
+  readonly nodes: readonly string[]
+}
+
 /** The data of the Operate view. The reply to `{ overview: true }` has only changed fields. A string says why a list is unavailable. */
 export interface Overview {
   readonly services: readonly ServiceRow[] | string
@@ -70,6 +77,7 @@ export interface Overview {
   readonly roles: readonly RoleStatus[] | string
   readonly feeds: readonly FeedRow[] | string
   readonly maps: readonly PeerMap[]
+  readonly descriptions: readonly DescriptionRow[]
   /** Whether the server has just begun to look, so that an empty list means nothing yet. */
   readonly isEarly: boolean
 }

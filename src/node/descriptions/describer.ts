@@ -113,16 +113,21 @@ export class Describer {
     this.#timer.by(Math.max(this.#clock.now(), this.#updatedAt + INTERVAL_MS))
   }
 
-  #send(uuid: Uuid): void {
-    if (!this.#askers.has(uuid)) return
+  /** The encoded description. It stays the same object until a part changes. */
+  message(): Uint8Array {
     this.#message ??= encodeDescription(
       Array.from(this.#sources.values(), (source) => source()),
       this.#node.settings.limits.messageBytesMax - HEADER_BYTES,
     )
+    return this.#message
+  }
 
+  #send(uuid: Uuid): void {
+    if (!this.#askers.has(uuid)) return
+    const message = this.message()
     const last = this.#askers.get(uuid)
-    this.#askers.set(uuid, this.#message)
-    if (last !== undefined && isEqual(last, this.#message)) return
-    this.#node.openChannels().answer(uuid, DESCRIPTIONS_CHANNEL, this.#message)
+    this.#askers.set(uuid, message)
+    if (last !== undefined && isEqual(last, message)) return
+    this.#node.openChannels().answer(uuid, DESCRIPTIONS_CHANNEL, message)
   }
 }

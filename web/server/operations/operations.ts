@@ -16,6 +16,7 @@ import { type Lyre, UsageError } from '../../../src/index.ts'
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
 import { MAP_QUERY, STRANDED_QUERY, type TabMaps } from '../maps/tab-maps.ts'
+import type { NodeDescriptions } from '../node-descriptions.ts'
 import { ReplyDiff } from '../reply-diff.ts'
 import { POINTS_QUERY } from '../view-models/view-query.ts'
 import type { Downloads } from './downloads.ts'
@@ -69,6 +70,7 @@ export interface OperationsOptions {
   readonly canAct: boolean
   readonly downloads: Downloads
   readonly maps: TabMaps
+  readonly descriptions: NodeDescriptions
   /** Removes a node that is gone from the page. `*` removes all of them. */
   readonly dismiss: ((id: string) => void) | undefined
   /** The history of a row of values. */
@@ -86,7 +88,7 @@ export interface TabOperations {
 /** @returns a function that gives a new tab its operations. */
 export function createOperations(options: OperationsOptions): () => TabOperations {
   const { lyre, canAct, downloads, maps, dismiss, points } = options
-  const overviews = new Overviews(lyre)
+  const overviews = new Overviews(lyre, options.descriptions)
   const offers = new OfferedFiles(lyre)
   const ownCaller = new OwnCaller(lyre)
   return () => {

@@ -20,6 +20,7 @@ import type {
   ServiceNode,
   ServiceRow,
 } from '../../shared/operations.ts'
+import type { NodeDescriptions } from '../node-descriptions.ts'
 import { fitsArchive } from './zip-archive.ts'
 
 /** All tabs get the same overview for this long. */
@@ -36,11 +37,13 @@ const WORST_FIRST: readonly MemberState[] = [
 /** Builds and caches the overview. The server's node queries no peers until a tab first requests it. */
 export class Overviews {
   readonly #lyre: Lyre
+  readonly #descriptions: NodeDescriptions
   #search: 'due' | 'running' | 'ended' = 'due'
   #last: { readonly at: number; readonly overview: Overview } | undefined
 
-  constructor(lyre: Lyre) {
+  constructor(lyre: Lyre, descriptions: NodeDescriptions) {
     this.#lyre = lyre
+    this.#descriptions = descriptions
   }
 
   get(): Overview {
@@ -54,6 +57,7 @@ export class Overviews {
       roles: orWhyNot(() => listRoles(lyre)),
       feeds: orWhyNot(() => feedsOf(lyre)),
       maps: listMaps(lyre),
+      descriptions: this.#descriptions.rows(),
       isEarly: this.#search !== 'ended',
     }))
     if (this.#search === 'due' && lyre.state === 'started') this.#awaitAnswers()
@@ -94,7 +98,7 @@ function orWhyNot<Row>(list: () => Row[]): Row[] | string {
   }
 }
 
-function servicesOf(lyre: Lyre): ServiceRow[] {
+export function servicesOf(lyre: Lyre): ServiceRow[] {
   const rows = new Map<string, ServiceNode[]>()
   const add = (service: string, node: ServiceNode): void => {
     if (!rows.get(service)?.push(node)) rows.set(service, [node])

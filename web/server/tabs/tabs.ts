@@ -7,6 +7,7 @@ import { BEAT_MS, type TabPost } from '../../shared/tab-protocol.ts'
 import { Refusal } from '../http-error.ts'
 import { LiveLog } from '../log/live-log.ts'
 import { TabMaps } from '../maps/tab-maps.ts'
+import { NodeDescriptions } from '../node-descriptions.ts'
 import { Downloads } from '../operations/downloads.ts'
 import { createOperations, type OperationsOptions } from '../operations/operations.ts'
 import { Tab, type TabServices } from './tab.ts'
@@ -39,6 +40,7 @@ export class Tabs {
   readonly #nodeClock: NodeClock
   readonly #services: TabServices
   readonly #log: LiveLog | undefined
+  readonly #descriptions: NodeDescriptions | undefined
   readonly #maps: TabMaps | undefined
   readonly #keepMs: number
   readonly #tabs = new Map<string, Tab>()
@@ -62,6 +64,8 @@ export class Tabs {
     this.#log = lyre && new LiveLog(lyre)
     const maps = lyre && new TabMaps(lyre)
     this.#maps = maps
+    const descriptions = lyre && new NodeDescriptions(lyre)
+    this.#descriptions = descriptions
     this.#services = {
       viewModel,
       readLog: (query) => {
@@ -73,11 +77,13 @@ export class Tabs {
       createOperations:
         lyre &&
         maps &&
+        descriptions &&
         createOperations({
           lyre,
           canAct: peersMax > 0 && !isReadOnly,
           downloads,
           maps,
+          descriptions,
           dismiss,
           points,
         }),
@@ -130,6 +136,7 @@ export class Tabs {
   async close(): Promise<void> {
     this.#cancelBeat()
     this.#log?.close()
+    this.#descriptions?.close()
     await Promise.all([
       this.#maps?.close(),
       ...[...this.#tabs.keys()].map((id) => this.#remove(id)),

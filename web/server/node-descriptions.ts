@@ -1,0 +1,64 @@
+// The descriptions of all nodes. The server asks its peers only once a page needs them.
+
+import type { Description } from '../../protocol/descriptions/descriptions.ts'
+import { decodeDescription } from '../../protocol/descriptions/reading.ts'
+import { type Lyre, UsageError } from '../../src/index.ts'
+import { type DescriptionWatch, describerOf, watchDescriptions } from '../../src/libraries/kit.ts'
+import type { DescriptionRow } from '../shared/operations.ts'
+
+/** The most characters of JSON that a page gets. Further nodes keep their fields for JSON. */
+const ROWS_LENGTH_MAX = 800_000
+
+export class NodeDescriptions {
+  readonly #lyre: Lyre
+  readonly #texts = new WeakMap<Description, string>()
+  #watch: DescriptionWatch | undefined
+  #own: { readonly message: Uint8Array; readonly description: Description } | undefined
+
+  constructor(lyre: Lyre) {
+    this.#lyre = lyre
+  }
+
+  /** The description of a peer or of the server's node. It stays the same object until it changes. */
+  get(uuid: string): Description | undefined {
+    try {
+      this.#watch ??= watchDescriptions(this.#lyre)
+    } catch (error) {
+      // The node can join no more groups, which the overview reports for its other lists.
+      if (!(error instanceof UsageError)) throw error
+    }
+    return uuid === this.#lyre.uuid ? this.#ownDescription() : this.#watch?.get(uuid)
+  }
+
+  /** The methods and settings of all nodes. Copies of a program share one row. */
+  rows(): DescriptionRow[] {
+    const rows = new Map<string, DescriptionRow & { nodes: string[] }>()
+    let room = ROWS_LENGTH_MAX
+    for (const { uuid } of [this.#lyre, ...this.#lyre.peers()]) {
+      const description = this.get(uuid)
+      if (description === undefined) continue
+      const { methods, settings, isPartial } = description
+      if (methods.length + settings.length === 0) continue
+
+      const text = this.#texts.get(description) ?? JSON.stringify([methods, settings, isPartial])
+      this.#texts.set(description, text)
+      if (!rows.has(text) && text.length <= room) {
+        room -= text.length
+        rows.set(text, { nodes: [], methods, settings, isPartial })
+      }
+      rows.get(text)?.nodes.push(uuid)
+    }
+    return [...rows.values()]
+  }
+
+  close(): void {
+    this.#watch?.close()
+  }
+
+  #ownDescription(): Description | undefined {
+    const message = describerOf(this.#lyre)?.message()
+    if (message !== undefined && message !== this.#own?.message)
+      this.#own = { message, description: decodeDescription([message]) }
+    return this.#own?.description
+  }
+}
