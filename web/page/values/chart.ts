@@ -3,6 +3,8 @@
 import UPlot from 'uplot'
 import { ticksFor } from './axis-ticks.ts'
 
+export { savePoints } from './csv-download.ts'
+
 const DAY_MS = 86_400_000
 const FONT = '11px Inter, system-ui, sans-serif'
 /** With more lines than this, a plot draws thin lines and no markers at the cursor. */

@@ -7,7 +7,6 @@ import { load } from '../lazy-scripts.ts'
 import { Clipped, IconButton, type PaneProps, Quantity } from '../shared-components.tsx'
 import { counted, dayTime, label, plain } from '../text-formatting.ts'
 import type { Chart } from './chart.ts'
-import { savePoints } from './csv-download.ts'
 import type { Plot } from './plots.ts'
 
 /** How many colours the style sheet has for lines. */
@@ -106,9 +105,9 @@ function Title({ viewer, viewModel, plot, pointedAt }: TitleProps): VNode {
   }
   const save = (): void => {
     setFailure('')
-    savePoints(viewer, plot, plots.period(viewModel.now)).catch(({ message }) =>
-      setFailure(message),
-    )
+    load('lyre/plot.js')
+      .then(({ savePoints }) => savePoints(viewer, plot, plots.period(viewModel.now)))
+      .catch(({ message }) => setFailure(message))
   }
   const units = new Set(rows.map(({ unit }) => unit))
   const [unit] = units.size === 1 ? units : []
