@@ -8,6 +8,8 @@ import type { CallReply, Invocation } from '../../shared/operations.ts'
 import { readArguments, show } from './value-texts.ts'
 
 const TAB_CALLS_MAX = 8
+/** A new node has to meet its peers first, which would delay each step of a slider. */
+const KEEP_CALLER_MS = 60_000
 
 interface OpenCall {
   readonly ending: AbortController
@@ -16,8 +18,9 @@ interface OpenCall {
 }
 
 /**
- * Provides a second node for the page's calls, which runs only while it has open calls. It is needed because the server's node cannot call
- * itself, and because with a device key the page must have only the rights of a tab.
+ * Provides a second node for the page's calls, which runs only while it is borrowed. It is needed
+ * because the server's node cannot call itself, and because with a device key the page
+ * must have only the rights of a tab.
  */
 export class OwnCaller {
   readonly #lyre: Lyre
@@ -56,6 +59,7 @@ export class PageCalls {
   readonly #lyre: Lyre
   readonly #ownCaller: OwnCaller
   readonly #open = new Map<number, OpenCall>()
+  #releaseCaller = (): void => {}
 
   constructor(lyre: Lyre, ownCaller: OwnCaller) {
     this.#lyre = lyre
@@ -76,6 +80,7 @@ export class PageCalls {
     this.#open.set(id, call)
     signal.addEventListener('abort', () => this.#open.delete(id))
     return this.#step(call, async () => {
+      if (this.#lyre.device !== undefined) this.#keepCaller()
       const caller = await this.#ownCaller.borrow(node, signal)
       const options = { peer: node, signal, timeoutMs: Number.POSITIVE_INFINITY }
       const result = await methodOf(use(caller, defineService(service), options), method)(...args)
@@ -100,6 +105,20 @@ export class PageCalls {
 
   close(): void {
     for (const call of this.#open.values()) end(call)
+    this.#releaseCaller()
+  }
+
+  #keepCaller(): void {
+    const kept = new AbortController()
+    // The call reports a node that cannot start, and the next call has to try a new one.
+    this.#ownCaller.borrow(undefined, kept.signal).catch(() => kept.abort())
+    this.#releaseCaller()
+
+    const cancelTimer = this.#lyre.clock.schedule(KEEP_CALLER_MS, () => kept.abort())
+    this.#releaseCaller = () => {
+      cancelTimer()
+      kept.abort()
+    }
   }
 
   async #step(call: OpenCall, act: () => Promise<CallReply>): Promise<CallReply> {
