@@ -71,6 +71,11 @@ function buildPage() {
     '/lyre/plot.js': bundle({ entryPoints: ['web/page/values/chart.ts'], format: 'esm' }),
     '/lyre/log.js': bundle({ entryPoints: ['web/page/log/log-view.tsx'], format: 'esm' }),
     '/lyre/maps.js': bundle({ entryPoints: ['web/page/operations/map-view.tsx'], format: 'esm' }),
+    '/lyre/controls.js': bundle({
+      entryPoints: ['web/page/controls/controls-view.tsx'],
+      format: 'esm',
+    }),
+    '/lyre/controls.css': bundle({ entryPoints: ['web/page/controls/controls.css'] }),
     '/lyre/log.css': bundle({ entryPoints: ['web/page/log/log.css'] }),
     '/lyre/page.css': bundle({ entryPoints: ['web/page/styles/index.css'] }),
     '/lyre/icon.svg': readFileSync('web/page/icon.svg', 'utf8'),

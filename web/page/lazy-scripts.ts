@@ -1,12 +1,14 @@
 // Loads the parts of the page that a first visit does not need.
 
 import { ROOT } from '../client/server-url-and-token.ts'
+import type * as controls from './controls/controls-view.tsx'
 import { importScript } from './import-script.ts'
 import type * as log from './log/log-view.tsx'
 import type * as maps from './operations/map-view.tsx'
 import type * as chart from './values/chart.ts'
 
 interface Scripts {
+  'lyre/controls.js': typeof controls
   'lyre/log.js': typeof log
   'lyre/maps.js': typeof maps
   'lyre/plot.js': typeof chart

@@ -21,6 +21,8 @@ export interface ValueRow extends Format {
   readonly key: string
   /** The length of the value's own key within `key`, before the field path. Needed because keys can contain dots too. */
   readonly keyLength: number
+  /** The title in the metadata of its validator. */
+  readonly title?: string | undefined
   readonly text: string
   /** Missing if the present value is no number. */
   readonly number?: number | undefined

@@ -5,6 +5,7 @@ import type {
   MomentKind,
   NodeCondition,
 } from '../../src/node/status/simulation-timeline.ts'
+import type { Control } from './controls.ts'
 import type { LinePart, LineQuery, TableChanges, TableCursor } from './values.ts'
 
 /** How many bars a timeline has. */
@@ -165,6 +166,8 @@ export interface ViewModel {
   readonly now: number
   readonly table?: TableChanges
   readonly lines?: readonly LinePart[]
+  /** The controls of all nodes. They come with the table. */
+  readonly controls?: readonly Control[]
   /** The problems that each node reports. Undefined for a simulated run. */
   readonly statuses?: readonly NodeStatus[]
   /** Peers' reports of crashes, deduplicated, with the node's name as `subject`. Omits absences of silent or dead nodes. None in a run. */

@@ -1,5 +1,6 @@
 // Gathers what the card of each node shows.
 
+import type { Control } from '../../shared/controls.ts'
 import type { Overview } from '../../shared/operations.ts'
 import type { ValueRow } from '../../shared/values.ts'
 import type { NodeStatus, ViewModel, ViewNode } from '../../shared/view-model.ts'
@@ -21,9 +22,12 @@ export interface Card {
   readonly node: ViewNode
   readonly status: NodeStatus | undefined
   readonly troubles: readonly Trouble[]
+  readonly controls: readonly Control[]
+  readonly rows: readonly ValueRow[]
+  /** The rows that no control shows. */
   readonly readings: readonly ValueRow[]
   readonly duties: Duty[]
-  /** One entry per method. If the node does not list a service's methods, that service has a single entry without `method`. */
+  /** The methods without a control. A service that lists none has one entry without `method`. */
   readonly methods: { readonly service: string; readonly method?: string }[]
 }
 
@@ -40,28 +44,34 @@ interface Sources {
   readonly readings: ReadonlyMap<string, readonly ValueRow[]>
 }
 
-/** Nodes with trouble come first, then those with readings, and the server and its tabs come last. */
-export function cardsOf({ nodes, statuses = [] }: ViewModel, sources: Sources): Card[] {
+/** The order is: nodes with trouble, with controls, with readings, other programs, the rest. */
+export function cardsOf(viewModel: ViewModel, sources: Sources): Card[] {
+  const { nodes, statuses = [] } = viewModel
+  const controlsOf = groupBy(viewModel.controls ?? [], ({ node }) => node)
   const troubles = groupBy(sources.troubles, ({ node }) => node?.id ?? '')
   const statusOf = new Map(statuses.map((status) => [status.node, status]))
   const cards = nodes
     .filter(({ condition, death }) => condition !== 'gone' || death)
-    .map(
-      (node): Card => ({
+    .map((node): Card => {
+      const controls = controlsOf.get(node.id) ?? []
+      const rows = sources.readings.get(node.id) ?? []
+      return {
         node,
         status: statusOf.get(node.id),
         troubles: troubles.get(node.id) ?? [],
-        readings: sources.readings.get(node.id) ?? [],
+        controls,
+        rows,
+        readings: rows.filter((row) => !controls.some(({ key }) => key === row.key)),
         duties: [],
         methods: [],
-      }),
-    )
+      }
+    })
   addWork(
     cards.filter(({ node }) => !node.death),
     sources.overview,
   )
-  const rank = ({ node, troubles, readings }: Card): number =>
-    [troubles.length > 0, readings.length > 0, node.kind === 'program', true].indexOf(true)
+  const rank = ({ node, troubles, controls, rows }: Card): number =>
+    [troubles[0], controls[0], rows[0], node.kind === 'program', true].findIndex(Boolean)
   return cards.sort(
     (one, other) => rank(one) - rank(other) || inOrder(one.node.name, other.node.name),
   )
@@ -74,8 +84,11 @@ function addWork(cards: readonly Card[], overview: Overview | undefined): void {
     card?.duties.push({ text, isLeading })
   for (const { name: service, nodes } of rowsOf(overview?.services)) {
     for (const { uuid, methods } of nodes) {
-      const listed = methods.map((method) => ({ service, method }))
-      byId.get(uuid)?.methods.push(...(listed.length > 0 ? listed : [{ service }]))
+      const card = byId.get(uuid)
+      const listed = methods
+        .filter((method) => !card?.controls.some(({ call }) => call === `${service}.${method}`))
+        .map((method) => ({ service, method }))
+      card?.methods.push(...(methods.length > 0 ? listed : [{ service }]))
     }
   }
   for (const { role, leader, contenders, voters } of rowsOf(overview?.roles)) {

@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact'
 import type { ValueRow } from '../../shared/values.ts'
+import { Controls } from '../controls/controls-loader.tsx'
 import { operatorOf } from '../operations/operations-state.ts'
 import { Clipped, Dot, Icon, type PaneProps, Quantity, Unbroken } from '../shared-components.tsx'
 import { age, CONDITIONS, counted, formatted, label, plain, rolesOf } from '../text-formatting.ts'
@@ -45,12 +46,13 @@ export function NodeCard(props: CardProps): VNode {
           </span>
         )}
       </div>
+      {card.controls.length > 0 && <Controls {...props} />}
       {readings.slice(0, READINGS_MAX).map((row) => (
         <Reading key={row.id} {...props} row={row} />
       ))}
       {readings.length > READINGS_MAX && (
         <button type="button" class="link all" onClick={showAll}>
-          All {readings.length} values
+          All {card.rows.length} values
         </button>
       )}
       <Chips {...props} />
@@ -73,7 +75,7 @@ function Reading({ viewer, viewModel, row }: PaneProps & { readonly row: ValueRo
   const content = (
     <>
       <small class="key" title={label(row.key, 700)}>
-        <Clipped text={label(row.key, 700)} />
+        <Clipped text={label(row.title ?? row.key, 700)} />
         {ageMs > FRESH_MS && <span>{age(ageMs)} ago</span>}
       </small>{' '}
       <b

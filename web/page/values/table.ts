@@ -19,7 +19,13 @@ export type Column = keyof typeof COLUMNS
 const REORDER_MS = 1_000
 
 /** Clears a row's optional fields before an update is merged, because JSON omits fields that have become undefined. */
-const OPTIONAL_FIELDS = { number: undefined, line: undefined, unit: undefined, decimals: undefined }
+const OPTIONAL_FIELDS = {
+  number: undefined,
+  line: undefined,
+  unit: undefined,
+  decimals: undefined,
+  title: undefined,
+}
 
 export class Table {
   cursor: TableCursor = TABLE_START

@@ -30,6 +30,7 @@ import {
   type ViewQuery,
 } from '../../shared/view-model.ts'
 import { SyncMonitor } from '../sync-monitor.ts'
+import { CardControls } from './card-controls.ts'
 import { Elections } from './elections.ts'
 import { deviceDetails, MissingDevices } from './missing-devices.ts'
 import { Absences } from './missing-node-filter.ts'
@@ -92,6 +93,7 @@ export class LiveView {
   readonly #gaps: Gaps
   readonly #elections: Elections
   readonly #statuses: Statuses
+  readonly #controls: CardControls
   readonly #absences = new Absences()
   readonly #updates = new UpdateLog((update) => this.#add(update))
   readonly #withdrawSubscription: () => void
@@ -110,6 +112,7 @@ export class LiveView {
     )
     this.#gaps = new Gaps(lyre, this.#table)
     this.#statuses = new Statuses(lyre)
+    this.#controls = new CardControls(lyre, this.#table)
     this.#elections = new Elections(lyre, (update) => this.#add(update))
     const noteServers = (): void => {
       for (const { peer } of knownServers(lyre)) this.#nodeTable.handleWork(peer.uuid, 'work', now)
@@ -133,6 +136,7 @@ export class LiveView {
     this.#syncMonitor.close()
     this.#elections.close()
     this.#statuses.close()
+    this.#controls.close()
     this.#missingDevices.close()
     this.#unwatchServers()
     this.#withdrawSubscription()
@@ -166,7 +170,10 @@ export class LiveView {
     const answers = this.#syncMonitor.renew()
     return {
       now,
-      ...(query.table && { table: this.#table.changes(query.table) }),
+      ...(query.table && {
+        controls: this.#controls.get(now),
+        table: this.#table.changes(query.table),
+      }),
       ...(query.lines && { lines: this.#table.lines(query.lines, now) }),
       statuses,
       crashes: this.#absences.select(crashes, this.#nodeTable.absences()),

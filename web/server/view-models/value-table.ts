@@ -1,5 +1,6 @@
 // The last values of all nodes with their history, and the changes that each tab still needs.
 
+import type { Description } from '../../../protocol/descriptions/descriptions.ts'
 import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
 import {
   type Format,
@@ -13,7 +14,9 @@ import {
   type TableCursor,
   type ValueRow,
 } from '../../shared/values.ts'
+import { controlOfHint, type DeclaredControl } from './control-reading.ts'
 import { type Latest, losesHint, takesHint } from './unit-hints.ts'
+import { ValueFields } from './value-fields.ts'
 import { fillUnit, History, pointsIn, type Series, sample } from './value-history.ts'
 import { formatOf, type Reading, readingsOf } from './value-readings.ts'
 
@@ -56,7 +59,17 @@ interface Owner {
   readonly entries: Map<string, Map<string, Entry>>
   /** The display hints, by their key without HINT_PREFIX. The node's limits on live values bound the size of this map. */
   readonly formats: Map<string, Format>
+  /** The controls in its hints, by the same names. */
+  readonly hinted: Map<string, DeclaredControl>
+  fields?: ValueFields
   rowCount: number
+}
+
+/** What a node has declared about its values, and the names of the rows that this may apply to. */
+export interface Declarations {
+  readonly fields: ValueFields | undefined
+  readonly hinted: ReadonlyMap<string, DeclaredControl>
+  readonly rows: readonly Readonly<Record<'key' | 'path' | 'hintPath', string>>[]
 }
 
 /** A value that a node has set, or deleted. */
@@ -106,7 +119,11 @@ export class ValueTable {
     const owner = this.#ownerOf(node)
     const setAt = Math.round(now - ageMs)
     if (key.startsWith(HINT_PREFIX)) {
-      this.#setFormat(owner, key.slice(HINT_PREFIX.length), { hint: value, now })
+      const name = key.slice(HINT_PREFIX.length)
+      const control = controlOfHint(value)
+      if (control === undefined) owner.hinted.delete(name)
+      else owner.hinted.set(name, control)
+      this.#setFormat(owner, name, { hint: value, now })
       return
     }
     const readings = readingsOf(value)
@@ -138,6 +155,27 @@ export class ValueTable {
       this.#show(entry)
     }
     this.#trim()
+  }
+
+  /** Gives the rows of a node the units and titles of its validators. */
+  describe(node: string, description: Description): void {
+    const owner = this.#ownerOf(node)
+    if (owner.fields?.description === description) return
+    owner.fields = new ValueFields(description)
+    for (const entry of this.#entriesOf(node)) {
+      if (entry.id === 0) continue
+      fillUnit(entry, unitOf(entry))
+      this.#show(entry)
+    }
+  }
+
+  declarationsOf(node: string): Declarations {
+    const { fields, hinted } = this.#ownerOf(node)
+    const entries = fields === undefined && hinted.size === 0 ? [] : this.#entriesOf(node)
+    const rows = entries
+      .filter(({ id }) => id !== 0)
+      .map(({ key, path, reading }) => ({ key, path, hintPath: reading.hintPath }))
+    return { fields, hinted, rows }
   }
 
   /** Begins a gap in the lines of a node, at a time in the past. */
@@ -309,6 +347,7 @@ export class ValueTable {
       node,
       entries: new Map(),
       formats: new Map(),
+      hinted: new Map(),
       rowCount: 0,
     }
     this.#owners.set(node, owner)
@@ -380,12 +419,17 @@ function adopt(entry: Entry): Entry {
   return entry
 }
 
-function formatFor({ owner, key, reading }: Entry): Format | undefined {
-  return owner.formats.get(key + reading.hintPath)
+function formatFor({ owner, key, reading }: Entry): Format & Pick<ValueRow, 'title'> {
+  const { unit, title } = owner.fields?.get(key, reading.hintPath) ?? {}
+  return {
+    ...(title && { title }),
+    ...(unit && formatOf({ unit_of_measurement: unit })),
+    ...owner.formats.get(key + reading.hintPath),
+  }
 }
 
 function unitOf(entry: Entry): string {
-  return formatFor(entry)?.unit ?? ''
+  return formatFor(entry).unit ?? ''
 }
 
 function rowOf(entry: Entry): ValueRow {

@@ -1,0 +1,104 @@
+// The controls of one card. The page loads this script when the first node has a control.
+
+import { render, type VNode } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import type { Control } from '../../shared/controls.ts'
+import type { Card } from '../overview/cards.ts'
+import type { Viewer } from '../page-state.ts'
+import { label, plain } from '../text-formatting.ts'
+import { ControlCalls } from './control-calls.ts'
+import { Input } from './control-inputs.tsx'
+
+/** After this time, the user is offered to cancel a call. */
+const PATIENCE_MS = 3_000
+
+export interface ControlsProps {
+  readonly viewer: Viewer
+  readonly card: Card
+}
+
+type ControlProps = ControlsProps & { readonly control: Control }
+
+/** By node and key. They outlive their cards, so that a look at another view loses no failure. */
+const allCalls = new Map<string, Map<string, ControlCalls>>()
+
+/** Draws the controls, or removes them if `props` is undefined. */
+export function draw(place: Element, props: ControlsProps | undefined): void {
+  const controls = props?.card.controls.map((control) => (
+    <ControlRow key={control.key} {...props} control={control} />
+  ))
+  render(controls, place)
+}
+
+function callsOf({ viewer, card, control }: ControlProps): ControlCalls {
+  const ofNode = allCalls.get(card.node.id) ?? new Map<string, ControlCalls>()
+  const known = ofNode.get(control.key)
+  if (known !== undefined) return known
+
+  for (const id of allCalls.keys()) if (!viewer.table.nodes.has(id)) allCalls.delete(id)
+  const calls = new ControlCalls(
+    (command) => viewer.request(command),
+    () => viewer.change({}),
+  )
+  allCalls.set(card.node.id, ofNode.set(control.key, calls))
+  return calls
+}
+
+function ControlRow(props: ControlProps): VNode {
+  const { card, control } = props
+  const { node, target, key, title } = control
+  const calls = callsOf(props)
+  const isBusy = calls.openId !== undefined
+  const isSlow = useIsSlow(calls.openId)
+  const obstacle = obstacleOf(props)
+
+  // A door must not open minutes after the tap, when its node returns.
+  const isGone = card.node.condition === 'gone'
+  useEffect(() => {
+    if (isGone) calls.cancel()
+  }, [isGone])
+
+  return (
+    <div class={isBusy ? 'control busy' : 'control'}>
+      <fieldset aria-label={label(title)} disabled={obstacle !== undefined}>
+        <Input
+          control={control}
+          row={card.rows.find((row) => row.key === key)}
+          isBusy={isBusy}
+          send={(...args) => target && void calls.send({ node, ...target }, args)}
+        />
+      </fieldset>
+      <small class="progress">
+        <span aria-live="polite">
+          {obstacle ?? (isBusy && (isSlow ? 'No answer yet…' : 'Sending…'))}
+        </span>
+        {isSlow && (
+          <button type="button" onClick={() => calls.cancel()}>
+            Cancel
+          </button>
+        )}
+      </small>
+      {!isBusy && calls.failure && <p role="alert">{plain(calls.failure, 500)}</p>}
+    </div>
+  )
+}
+
+function useIsSlow(openId: number | undefined): boolean {
+  const [slowId, setSlowId] = useState<number>()
+  useEffect(() => {
+    const timer = setTimeout(() => setSlowId(openId), PATIENCE_MS)
+    return () => clearTimeout(timer)
+  }, [openId])
+  return openId !== undefined && openId === slowId
+}
+
+/** Why the control is disabled. */
+function obstacleOf({ viewer, card: { node }, control }: ControlProps): string | undefined {
+  const name = label(control.call)
+  if (!viewer.viewModel?.canAct) return 'This page only shows.'
+  if (!viewer.isConnected) return 'No connection to the server.'
+  if (node.condition === 'gone' || node.condition === 'silent') return 'The device is away.'
+  if (!control.isAllowed) return `This page lacks the right to call ${name}.`
+  if (!control.target) return `The device does not offer ${name}.`
+  return undefined
+}
