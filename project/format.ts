@@ -143,7 +143,10 @@ export const FORMAT = object(
     include: described('files and folders to copy into "app" after the build', list(path)),
     exclude: described('paths of "app" that stay behind, as in .gitignore', list(line)),
     data: described('files and folders of "app" that all versions share', list(path)),
-    group: described(`the group in which machines get updates (default ${DEFAULT_GROUP})`, GROUP),
+    group: described(
+      `the group in which machines get updates (default ${DEFAULT_GROUP}, or ${DEFAULT_GROUP}-bench in bench.jsonc)`,
+      GROUP,
+    ),
     probation: described(
       'how long a new version has to run well (default 30s)',
       parsed(line, parseTimeoutMs),

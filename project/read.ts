@@ -1,9 +1,10 @@
 // Reads the project file into its model, and fills in the defaults. It runs nothing.
 
 import { homedir } from 'node:os'
-import { dirname, isAbsolute, relative, resolve, sep } from 'node:path'
+import { dirname, isAbsolute, parse, relative, resolve, sep } from 'node:path'
 import { TEXT_OPTIONS } from '../src/node/flag-options.ts'
 import { conflictsIn, defaultDestinationOf, roleOf } from './conflicts.ts'
+import { PROJECT_FILE } from './find.ts'
 import { type FileSettings, FORMAT } from './format.ts'
 import type { Mock, Project, ProjectMachine, ProjectProgram, Variables } from './model.ts'
 import { DEFAULT_GROUP } from './setting-parsers.ts'
@@ -11,6 +12,8 @@ import { mistakeAt, readJsonc } from './syntax.ts'
 import { parseInnerPath } from './values.ts'
 
 const ALWAYS_EXCLUDED = ['.git', '.env*', '.lyre']
+/** These work only on the computer that has made them. */
+const PYTHON_FOLDERS = ['.venv', 'venv', '__pycache__']
 const RESTART_BLOCKED_MS = 120_000
 
 /** @throws UsageError with the file and the line of the first mistake. */
@@ -31,9 +34,10 @@ function modelOf(file: string, settings: FileSettings): Project {
   const mocks = mocksOf(settings, app)
   const programs = programsOf(settings)
 
-  // The defaults come last, so that no pattern with ! lets a secret travel.
   const exclude = [
+    ...PYTHON_FOLDERS,
     ...(settings.exclude ?? []),
+    // These come last, so that no pattern with ! lets a secret travel.
     ...ALWAYS_EXCLUDED,
     ...patternsFor(app, [file, ...mocks.map(({ replacement }) => replacement)]),
     // The device's key and list lie beside the network key, and begin with its name.
@@ -49,7 +53,7 @@ function modelOf(file: string, settings: FileSettings): Project {
     include: settings.include ?? [],
     exclude,
     data: settings.data ?? [],
-    group: settings.group ?? DEFAULT_GROUP,
+    group: settings.group ?? defaultGroupOf(file),
     probationMs: settings.probation,
     network: variablesOf(network),
     keyFile,
@@ -58,6 +62,13 @@ function modelOf(file: string, settings: FileSettings): Project {
     machines: machinesOf(settings, programs),
     roles: settings.roles ?? new Map(),
   }
+}
+
+/** A deploy reaches the whole group, so the file of a second site needs its own. */
+function defaultGroupOf(file: string): string {
+  // On macOS and Windows, the same file can be typed in either case.
+  const { base, name } = parse(file.toLowerCase())
+  return base === PROJECT_FILE ? DEFAULT_GROUP : `${DEFAULT_GROUP}-${name}`
 }
 
 /** A pattern as in .gitignore for each of the files that lies in the folder. */

@@ -144,3 +144,20 @@ t.test('the search enters no folder that all users share', NEEDS_MODES, async (t
   chmodSync(shared, 0o1777)
   t.equal(findProjectFile(join(shared, 'own')), undefined)
 })
+
+t.test('the file of a second site has its own group, unless it names one', async (t) => {
+  const root = t.testdir({ 'bench.jsonc': textOf({}), 'barn.jsonc': textOf({ group: 'G' }) })
+  t.equal(readProject(join(root, 'bench.jsonc')).group, 'FLEET-bench')
+  t.equal(readProject(join(root, 'barn.jsonc')).group, 'G')
+})
+
+t.test("Python's environments and caches stay behind, unless exclude asks for them", async (t) => {
+  const root = t.testdir()
+  const paths = ['.venv/bin/python', 'venv/a', 'lib/__pycache__/a.pyc', 'lib/a.py']
+  const sentWith = (exclude: string[]): string[] =>
+    ignore()
+      .add(read(root, textOf({ exclude })).exclude)
+      .filter(paths)
+  t.same(sentWith([]), ['lib/a.py'])
+  t.same(sentWith(['!venv']), ['venv/a', 'lib/a.py'])
+})
