@@ -12,6 +12,7 @@ const OUTPUT_FOLDERS = ['dist', 'build', 'out']
 const HAS_NODE = /\b(startLyre|createLyre)\b/
 const IS_SCENARIO = /['"]lyre\/sim['"]/
 const OWN_IMPORT = /\b(?:from|import|require)\s*\(?\s*['"](\.\.?\/[^'"]+)['"]/g
+const PYTHON_IMPORT = /^[ \t]*(?:from +([\w.]+) +)?import +(\([^)]*|[^#;\n]*)/gm
 
 /** What a project has. Paths are relative to its root, with `/` as separator. */
 export interface Survey {
@@ -71,17 +72,31 @@ function findEntries(root: string, sources: readonly string[]): readonly string[
   }
 
   const imported = new Set([...imports.values()].flat())
-  const entries = files.filter((file) => !imported.has(file))
+  const entries = files.filter((file) => !imported.has(file) && !file.endsWith('__init__.py'))
   return [entries.filter(leadsToNode), entries].find(({ length }) => length > 0) ?? sources
 }
 
 /** Endings are ignored, because TypeScript imports `a.ts` as `a.js`. */
 function importsOf(file: string, text: string, files: readonly string[]): string[] {
+  if (file.endsWith('.py')) return pythonImportsOf(file, text, files)
+
   const stemOf = (path: string): string => path.replace(SOURCE, '').replace(/\/index$/, '')
   const stems = Array.from(text.matchAll(OWN_IMPORT), ([, path = '']) =>
     stemOf(posix.join(posix.dirname(file), path)),
   )
   return files.filter((other) => stems.includes(stemOf(other)))
+}
+
+/** Python looks for a module beside the program, which may be in any folder above the file. */
+function pythonImportsOf(file: string, text: string, files: readonly string[]): string[] {
+  const paths = [...text.matchAll(PYTHON_IMPORT)].flatMap(([, from = '', list = '']) => {
+    const names = list.split(',').map((item) => /[\w.]+/.exec(item)?.[0] ?? '')
+    const modules = [from, ...names.map((name) => `${from}.${name}`)]
+    return modules.map((name) => `${name.replaceAll('.', '/')}.py`)
+  })
+  const folders = file.split('/').map((_, count, steps) => steps.slice(0, count).join('/'))
+  const candidates = folders.flatMap((folder) => paths.map((path) => posix.join('.', folder, path)))
+  return files.filter((other) => other !== file && candidates.includes(other))
 }
 
 function commonFolder(files: readonly string[]): string {

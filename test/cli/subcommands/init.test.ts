@@ -95,6 +95,19 @@ for (const [kind, files, wanted] of [
       'door: door.js',
     ],
   ],
+  [
+    'Python modules',
+    {
+      'camera.py':
+        'import os, lens as l\nfrom parts import (\n  flash,\n)\nfrom picamera import camera',
+      'lens.py': '',
+      'parts/__init__.py': '',
+      'parts/flash.py': 'from .pins import LED\nfrom . import bus',
+      'parts/pins.py': '',
+      'parts/bus.py': '',
+    },
+    [undefined, '', 'camera: pipe,--,python3,camera.py'],
+  ],
   ['Python', { 'camera.py': '' }, [undefined, '', 'camera: pipe,--,python3,camera.py']],
 ] as const) {
   t.test(`a project with ${kind} gets only a file that lists its programs`, async (t) => {
