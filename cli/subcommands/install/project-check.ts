@@ -1,11 +1,12 @@
 // Compares the project on this computer with what a machine has, before anything changes there.
 
 import { existsSync, readFileSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import type { VersionEntry } from '../../../src/libraries/files/index.ts'
 import { findPackageJson } from '../../shared/package-json.ts'
 import type { Findings } from './machine/installer.ts'
 import { APPS } from './machine/machine.ts'
+import type { Described } from './project-settings.ts'
 import type { Changes } from './settings.ts'
 
 const OWN_SCRIPT = /^(?!node_modules\/).*\.[cm]?[jt]s$(?<!\.d\.[cm]?ts)/
@@ -16,6 +17,7 @@ interface Project {
   readonly app: string
   readonly folder: string
   readonly flags: { readonly replace?: true; readonly settingsOnly?: true }
+  readonly described?: Described | undefined
   warn(line: string): void
 }
 
@@ -24,7 +26,7 @@ interface Project {
  * @throws Error if they belong to another package, unless the user wants to replace that.
  */
 export function inheritSettings(
-  { app, folder, flags, warn }: Project,
+  { app, folder, flags, described, warn }: Project,
   { settings, packageNames }: Pick<Findings, 'settings' | 'packageNames'>,
 ): Changes {
   const packageName = findPackageJson(folder)?.name
@@ -35,7 +37,9 @@ export function inheritSettings(
   if (!flags.replace || flags.settingsOnly) {
     const lines = [
       `nothing is installed, because its ${app} is the package ${other}, and this one is ${packageName}`,
-      'To run both, give the folder of --app another name.',
+      described
+        ? 'To run both, change "name" in the project file.'
+        : 'To run both, give the folder of --app another name.',
       `To replace the code and the settings of ${other}, add --replace.`,
       'If you have only renamed the package, run lyre deploy with --replace first.',
     ]
@@ -88,28 +92,38 @@ export function secondCopyWarnings(
   { app, folder }: Pick<Project, 'app' | 'folder'>,
   packagesByApp: Findings['packagesByApp'],
 ): string[] {
-  const name = findPackageJson(folder)?.name
-  if (name === undefined || Object.hasOwn(packagesByApp, app)) return []
-  const other = Object.keys(packagesByApp).find((one) => packagesByApp[one]?.includes(name))
-  if (other === undefined) return []
+  const copy = findOtherCopy({ app, folder }, packagesByApp)
+  if (copy === undefined) return []
+  const { name, other } = copy
   return [
     `it already has the package ${name} as ${other}, and ${app} will run beside that, with its own settings and state. To update ${other} instead, undo this with lyre install HOST --app ${folder} --remove, and rename the folder to ${other}`,
   ]
 }
 
-/** @throws Error if the project's folder was installed with --app, under another name. */
+/** @throws Error if the machine has the project under another name, so that it would run twice. */
 export function refuseSecondCopy(
   { app, folder }: Pick<Project, 'app' | 'folder'>,
   packagesByApp: Findings['packagesByApp'],
 ): void {
-  const installed = new Map(Object.entries(packagesByApp))
-  const other = basename(folder)
-  const name = findPackageJson(folder)?.name
-  if (name === undefined || installed.has(app) || !installed.get(other)?.includes(name)) return
+  const copy = findOtherCopy({ app, folder }, packagesByApp)
+  if (copy === undefined) return
+  const { name, other } = copy
   const lines = [
     `nothing is installed, because it already runs the package ${name} as ${other}`,
     `To keep its state and variables, set "name": "${other}" in the project file.`,
-    `To begin afresh as ${app}, first run lyre install HOST --app ${folder} --remove.`,
+    `To begin afresh as ${app}, first run lyre install HOST --app ${other} --remove.`,
+    'To run both, give each project a package.json with its own name.',
   ]
   throw new Error(lines.join('\n'))
+}
+
+/** Before the first install of `app`: the name of its package, and the application that has it. */
+function findOtherCopy(
+  { app, folder }: Pick<Project, 'app' | 'folder'>,
+  packagesByApp: Findings['packagesByApp'],
+): { readonly name: string; readonly other: string } | undefined {
+  const name = findPackageJson(folder)?.name
+  if (name === undefined || Object.hasOwn(packagesByApp, app)) return undefined
+  const other = Object.keys(packagesByApp).find((one) => packagesByApp[one]?.includes(name))
+  return other === undefined ? undefined : { name, other }
 }

@@ -111,3 +111,11 @@ t.test('a project is not installed beside the copy that --app has made', async (
   t.doesNotThrow(() => refuseSecondCopy({ app: 'dist', folder }, { dist: ['shop'] }))
   t.doesNotThrow(() => refuseSecondCopy({ app: 'shop', folder }, { dist: ['other'] }))
 })
+
+t.test('a renamed project is not installed beside its former self', async (t) => {
+  const project = { app: 'store', folder: t.testdir({ 'package.json': '{ "name": "till" }' }) }
+  t.throws(
+    () => refuseSecondCopy(project, { shop: ['till'] }),
+    /"name": "shop".*--app shop --remove/s,
+  )
+})
