@@ -10,6 +10,8 @@ import { newFolder } from './folders.ts'
 export interface Behaviour {
   readonly busyUntil?: number
   readonly nodeAt?: number
+  /** It runs behind `lyre pipe`, and sends its first command then. */
+  readonly commandAt?: number
   /** The node runs in a child process, which ends then. */
   readonly childEndsAt?: number
   readonly blocked?: readonly [from: number, until: number]
@@ -37,6 +39,11 @@ export function createPi(t, first: Behaviour, changes: Changes = {}) {
     if (age === 0) pi.put(`/proc/${child}/stat`, stat('S'))
     if (age === childEndsAt) remove(`/proc/${child}`)
     if (leak > 0) pi.put(`/proc/${child}/status`, `VmSwap:\t ${age * leak * 1_024} kB`)
+
+    if (running.commandAt !== undefined && [0, running.commandAt].includes(age)) {
+      const at = age === running.commandAt ? pi.seconds * 1_000 : undefined
+      pi.put('/run/lyre-app/first-command.json', JSON.stringify({ uuid: 'A', at }))
+    }
 
     if (!(age >= nodeAt) || age >= childEndsAt || (age > blocked[0] && age < blocked[1])) return
     const times = { startedAt: (startedAt + nodeAt) * 1_000, at: pi.seconds * 1_000 }

@@ -60,7 +60,7 @@ export class ProgramLog {
   }
 
   /** Yields the commands among the lines, and shows the others. */
-  async *commandsOf(lines: Lines): Lines {
+  async *commandsOf(lines: Lines, onCommand: () => void): Lines {
     for await (const batch of lines) {
       const commands: typeof batch = []
       for (const line of batch) {
@@ -68,6 +68,7 @@ export class ProgramLog {
         if (COMMAND_START.test(bytes.toString('latin1', 0, START_BYTES))) commands.push(line)
         else if (bytes.length > 0) this.#show(bytes.toString())
       }
+      if (commands.length > 0) onCommand()
       yield commands
       await this.#output.ready()
     }

@@ -6,6 +6,7 @@ import type { Lyre } from '../../../src/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { SIGNALLED } from '../../shared/processes/process-tree.ts'
 import { unlessAborted } from '../../shared/subcommand-runner.ts'
+import { recordFirstCommand } from '../install/health/first-command.ts'
 import { type Lines, PipeConnection } from './connection.ts'
 import { ProgramLog } from './program-log.ts'
 import { type ProgramProcess, startProgram } from './program-process.ts'
@@ -31,6 +32,7 @@ export async function runProgram(
     return exitWithoutGoodbye(code, errors)
   }
 
+  const onCommand = recordFirstCommand(lyre.uuid, io.variables)
   const events = lyre.events()
   try {
     await lyre.start({ signal })
@@ -54,7 +56,8 @@ export async function runProgram(
     onLine: (line, isDropped) => log.handleLine(line, isDropped),
     onStall: () => log.warn(`replies are dropped until ${name} reads its standard input`),
   })
-  const commands = log.commandsOf(connection.linesOf(program.output, `the output of ${name}`))
+  const lines = connection.linesOf(program.output, `the output of ${name}`)
+  const commands = log.commandsOf(lines, onCommand)
   const isStopped = await connection
     .execute(commands)
     .catch(({ message }: Error) => crash(message, 1))

@@ -2,9 +2,9 @@
 
 import { closeSync, constants, openSync, readSync, renameSync } from 'node:fs'
 import { APPS, type Machine } from '../machine/machine.ts'
+import { FIRST_COMMAND_FILE, type FirstCommand, HEARTBEAT_VARIABLE } from './first-command.ts'
 import { startOf } from './processes.ts'
 
-export const HEARTBEAT_VARIABLE = 'LYRE_HEARTBEAT_FOLDER'
 const ENDED = 'heartbeat.ended'
 const FILE_BYTES_MAX = 4_096
 /** A string in the code of every release of Lyre, which also survives a bundler. */
@@ -21,6 +21,8 @@ export interface Heartbeat {
 export interface Heartbeats {
   readonly nodes: readonly Heartbeat[]
   readonly hasEndedNode: boolean
+  /** Whether a program behind `lyre pipe` has sent no command yet. Its node counts from then. */
+  readonly isSilent?: boolean
 }
 
 /** The unit's `RuntimeDirectory`. It is in memory, and systemd empties it at each start. */
@@ -30,11 +32,30 @@ export function heartbeatFolderOf(unit: string): string {
 
 export function readHeartbeats(machine: Machine, unit: string): Heartbeats {
   const folder = heartbeatFolderOf(unit)
+  const first = readFirstCommand(machine.at(folder))
   const nodes = machine
     .list(folder)
     .filter((file) => file.endsWith('.heartbeat'))
-    .flatMap((file) => readLiveNode(machine, machine.at(folder), file) ?? [])
-  return { nodes, hasEndedNode: machine.list(folder).includes(ENDED) }
+    .flatMap((file) => {
+      const node = readLiveNode(machine, machine.at(folder), file)
+      if (node === undefined || file !== `${first?.uuid}.heartbeat`) return node ?? []
+      return first?.at === undefined ? [] : { ...node, startedAt: first.at }
+    })
+  const isSilent = first !== undefined && nodes.length === 0
+  return {
+    nodes,
+    hasEndedNode: machine.list(folder).includes(ENDED),
+    ...(isSilent && { isSilent }),
+  }
+}
+
+function readFirstCommand(folder: string): FirstCommand | undefined {
+  try {
+    const { uuid, at } = JSON.parse(readUntrusted(`${folder}/${FIRST_COMMAND_FILE}`))
+    return { uuid: String(uuid), ...(Number.isFinite(at) && { at }) }
+  } catch {
+    return undefined
+  }
 }
 
 /**

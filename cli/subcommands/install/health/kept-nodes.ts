@@ -31,6 +31,8 @@ export function learnKeptNodes(runs: readonly ProgramRun[], known: KeptNodes): K
   const kept = new Map(known)
   for (const run of runs) {
     const seen = run.observe()
+    // A silent program may be waiting for an event, so its next version may be silent too.
+    if (seen?.isSilent) kept.delete(run.unit)
     if (seen === undefined || (seen.nodes.length === 0 && !seen.hasEndedNode)) continue
     const loadMs = loadMsOf(seen)
     if (loadMs === undefined) kept.delete(run.unit)

@@ -32,7 +32,7 @@ export interface Fault {
 export function faultOf(seen: Observation, limits: Limits): Fault | undefined {
   const { memoryBytesMax, blockedMs, needsNode } = limits
   if (memoryBytesMax && memoryBytesMax !== 'auto' && seen.memoryBytes > memoryBytesMax) {
-    const text = `has used ${formatSize(seen.memoryBytes)} of memory, more than --memory-max allows`
+    const text = `has used ${formatSize(seen.memoryBytes)} of memory, more than its limit ("memoryMax" in a project file, otherwise --memory-max)`
     return { kind: 'memory', text }
   }
   if (blockedNodesOf(seen, blockedMs).length > 0) {

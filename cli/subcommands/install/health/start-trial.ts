@@ -149,6 +149,10 @@ export class StartTrial {
     if (fault === undefined) return seen
     if (fault.kind !== 'no-node') throw new ProgramError(run, fault.text)
 
+    if (seen.isSilent) {
+      const advice = 'see whether it hangs, or add --without-node if it only waits for an event'
+      throw new ProgramError(run, `has sent no command, although it did so before: ${advice}`)
+    }
     if (!(await hasEarlierLyre(this.#machine, app))) {
       const advice =
         'see whether it hangs before startLyre(), or add --without-node if it needs none'

@@ -1,6 +1,7 @@
 // Generates the systemd units, and the shell scripts that the units and users run.
 
-import { HEARTBEAT_VARIABLE, heartbeatFolderOf } from '../health/heartbeats.ts'
+import { HEARTBEAT_VARIABLE } from '../health/first-command.ts'
+import { heartbeatFolderOf } from '../health/heartbeats.ts'
 import { commandOf, isDashboard, type Program, type Settings, type Variable } from '../settings.ts'
 import { APPS, currentOf, INVITATION, KEY_GROUP, NETWORK_KEY } from './machine.ts'
 import { privilegeLines } from './program-user.ts'

@@ -193,13 +193,16 @@ class ProgramMonitor {
       await saveKeptNodes(machine, app, new Map(kept).set(this.#unit, loadMs))
     }
     // A program may stop its node on purpose, and peers report a node that has crashed.
-    return seen.hasEndedNode ? undefined : kept.get(this.#unit)
+    // A silent one may be waiting for an event.
+    return seen.hasEndedNode || seen.isSilent ? undefined : kept.get(this.#unit)
   }
 
   async #restartFor(run: ProgramRun, fault: Fault, now: number): Promise<void> {
     const unit = this.#unit
     const reason =
-      fault.kind === 'memory' ? fault.text : 'was blocked for longer than --restart-blocked allows'
+      fault.kind === 'memory'
+        ? fault.text
+        : 'was blocked for longer than its limit ("restartBlocked" in a project file, otherwise --restart-blocked)'
     const text = `${unit} was restarted, because it ${reason}`
     const report: Report = ['program-restarted', text, { subject: unit, severity: 'warning' }]
     this.#restart = { report, endsAt: now + RESTART_SHOWN_MS }

@@ -118,3 +118,16 @@ t.test('an install needs the node too, but its undo only a former one', NEEDS_PR
   await t.resolves(install(true))
   await t.resolves(install(false, new Map()))
 })
+
+t.test(
+  'a program behind a pipe has to send a command if it did so before',
+  NEEDS_PROC,
+  async (t) => {
+    const talking = { nodeAt: 1, commandAt: 2 }
+    const silent = { nodeAt: 1, commandAt: 999 }
+    const pi = createPi(t, talking)
+    t.equal(await deploy(pi, talking), 'passed')
+    t.match(await deploy(pi, silent), /has sent no command.*--without-node/)
+    t.equal(await deploy(pi, silent), 'passed', 'one that only listens may go on listening')
+  },
+)

@@ -2,6 +2,7 @@
 
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import t from 'tap'
+import { recordFirstCommand } from '../../../../cli/subcommands/install/health/first-command.ts'
 import { readHeartbeats } from '../../../../cli/subcommands/install/health/heartbeats.ts'
 import { Machine } from '../../../../cli/subcommands/install/machine/machine.ts'
 import { Simulation } from '../../../../sim/index.ts'
@@ -30,4 +31,21 @@ t.test('a node has a heartbeat while it waits for its interface', NEEDS_PROC, as
 
   await simulation.runUntil(lyre.stop())
   t.same(read(), { nodes: [], hasEndedNode: true })
+})
+
+t.test("the node of a pipe counts from its program's first command", NEEDS_PROC, async (t) => {
+  const root = newFolder(t)
+  const folder = `${root}/run/lyre-app`
+  mkdirSync(folder, { recursive: true })
+  symlinkSync('/proc', `${root}/proc`)
+  const read = () => readHeartbeats(new Machine({ root } as never), 'app.service')
+
+  const onCommand = recordFirstCommand('A', {
+    LYRE_HEARTBEAT_FOLDER: folder,
+    LYRE_DEFAULT_NAME: 'pi/scale',
+  })
+  t.teardown(startHeartbeat(folder, 'A', 'pi/scale'))
+  t.same(read(), { nodes: [], hasEndedNode: false, isSilent: true })
+  onCommand()
+  t.equal(read().nodes.length, 1)
 })
