@@ -201,7 +201,8 @@ export class Share {
       const refusal = this.#checkRight()
       // Throw only if the node is started. Before that, its device list may be outdated until its first peer updates it.
       if (refusal !== undefined && this.#hub.lyre.state === 'started') throw new UsageError(refusal)
-      for (const warning of this.#tree.patternWarnings())
+      // If the files come later, so may those that a pattern is meant for.
+      for (const warning of this.#tree.patternWarnings(() => isOn(this.#options.mayBeEmpty)))
         emitOfferWarning(this.#scope, `${this.#name}: ${warning}`)
       await this.#series.load(this.#name)
       if (snapshot !== undefined) this.#offer(snapshot)

@@ -132,3 +132,16 @@ t.test('publish() warns of a pattern that is quoted, a list, or matches nothing'
     2: /tmp" matches nothing/,
   })
 })
+
+t.test('with mayBeEmpty, a pattern may be meant for files that come later', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' })
+  const [ada] = nodes
+  const texts: string[] = []
+  ada.on('warning', ({ text }) => texts.push(text))
+  simulation.disk(ada).writeFile('/logs/.draft', '')
+  await simulation.runUntil(
+    publish(ada, 'G', ['/logs'], { mayBeEmpty: true, exclude: ['.*', '*.tmp'] }),
+  )
+  await simulation.run(100)
+  t.same(texts, [])
+})
