@@ -5,7 +5,14 @@ import { sanitize } from '../../terminal/control-characters.ts'
 import { printLines } from './output-lines.ts'
 import { listPrograms } from './program-search.ts'
 import type { ProgramVisit } from './program-visit.ts'
-import { jsonOf, labelOf, type RemoteProgram, selectsMachine, selectsProgram } from './targets.ts'
+import {
+  jsonOf,
+  labelOf,
+  type RemoteProgram,
+  selectsMachine,
+  selectsProgram,
+  shortLabelOf,
+} from './targets.ts'
 import { UpdaterGoneError } from './updater-client.ts'
 
 const POLL_MS = 500
@@ -83,6 +90,6 @@ export class Follower {
 
   #announce(program: RemoteProgram, event: string, text: string): void {
     this.#visit.printJson({ event, time: Date.now(), ...jsonOf(program) })
-    this.#visit.warn(`${sanitize(labelOf(program))}: ${text}`)
+    this.#visit.warn(`${sanitize(shortLabelOf(program, this.#visit.projectName))}: ${text}`)
   }
 }

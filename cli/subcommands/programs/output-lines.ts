@@ -5,7 +5,7 @@ import { unlessAborted } from '../../shared/subcommand-runner.ts'
 import { STYLE, sanitize } from '../../terminal/control-characters.ts'
 import type { Line } from './messages.ts'
 import type { ProgramVisit } from './program-visit.ts'
-import { jsonOf, labelOf, type RemoteProgram } from './targets.ts'
+import { jsonOf, type RemoteProgram, shortLabelOf } from './targets.ts'
 
 /** Resolves when the output has room for more. */
 export async function printLines(
@@ -13,7 +13,7 @@ export async function printLines(
   program: RemoteProgram,
   lines: readonly Line[],
 ): Promise<void> {
-  const label = sanitize(labelOf(program))
+  const label = sanitize(shortLabelOf(program, visit.projectName))
   for (const { time, source, text } of lines) {
     visit.printJson({ event: 'output', time, ...jsonOf(program), source, text })
 

@@ -14,7 +14,7 @@ import {
   visitPrograms,
   withMachineSearch,
 } from './program-visit.ts'
-import { labelOf, type RemoteProgram } from './targets.ts'
+import { type RemoteProgram, shortLabelOf } from './targets.ts'
 
 const LINE_COUNT = 50
 
@@ -62,7 +62,7 @@ function run(settings: OutputSettings, io: ProcessIo, targets: readonly string[]
 }
 
 async function showLast(visit: ProgramVisit, program: RemoteProgram, count: number): Promise<void> {
-  const label = sanitize(labelOf(program))
+  const label = sanitize(shortLabelOf(program, visit.projectName))
   try {
     let isEmpty = true
     for await (const { lines } of visit.client.read(program, { count, follow: false })) {

@@ -24,6 +24,7 @@ export type ProgramSettings = NodeSettings & WaitSettings
 /** The context of both commands. Its node is started. */
 export interface ProgramVisit extends Visit, Selection {
   readonly client: UpdaterClient
+  readonly projectName?: string | undefined
   readonly waitMs: number
   /** Reports what was left out, and makes the exit code 1. */
   fail(why: string, machine?: string, hints?: readonly string[]): void
@@ -56,6 +57,7 @@ export function visitPrograms(
       ...context,
       client,
       targets,
+      projectName: project?.name,
       group: settings.group?.[0],
       waitMs: settings.wait,
       hasFailed: () => hasFailed,

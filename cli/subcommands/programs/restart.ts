@@ -10,7 +10,7 @@ import {
   visitPrograms,
   withMachineSearch,
 } from './program-visit.ts'
-import { jsonOf, labelOf, type RemoteProgram } from './targets.ts'
+import { jsonOf, labelOf, type RemoteProgram, shortLabelOf } from './targets.ts'
 
 /** Declares the flags and the action of `lyre restart`. */
 export function declare(subcommand: Subcommand): void {
@@ -50,7 +50,7 @@ function run(settings: ProgramSettings, io: ProcessIo, target: string): Promise<
 }
 
 async function restart(visit: ProgramVisit, program: RemoteProgram): Promise<void> {
-  const label = sanitize(labelOf(program))
+  const label = sanitize(shortLabelOf(program, visit.projectName))
   visit.print(`asking for a restart of ${label}`)
   try {
     await visit.client.restart(program)

@@ -36,6 +36,12 @@ export function labelOf({ peer, app, name }: RemoteProgram): string {
   return name === '' ? `${peer.name}/${app}` : `${peer.name}/${app}@${name}`
 }
 
+/** A program of the project has the name of its node, `pi-1/door`, and others their full name. */
+export function shortLabelOf(program: RemoteProgram, projectName: string | undefined): string {
+  const { peer, app, name } = program
+  return app === projectName && name !== '' ? `${peer.name}/${name}` : labelOf(program)
+}
+
 /** The fields that name a program in a line of JSON. */
 export function jsonOf({ peer, app, name }: RemoteProgram): Record<string, string> {
   return { machine: peer.name, app, program: name || app }

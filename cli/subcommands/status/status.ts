@@ -29,6 +29,7 @@ import { commaSeparated } from '../../shared/subcommand.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
+import { describeMissingKey } from '../devices/joining.ts'
 import { describeRights } from '../devices/project-rules.ts'
 import { findMachines } from '../install/fleet/comparison.ts'
 import { type DeviceRow, listingOf } from './device-presence.ts'
@@ -113,6 +114,8 @@ Examples:
 function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
   // The machines of `lyre dev` have no installation to compare with the file.
   const project = settings.dev ? undefined : projectOf(settings, io)
+  // Without a key, no machine can be seen, so none is called missing.
+  const compared = project && describeMissingKey(project, settings) ? undefined : project
   return visit(settings, io, async (visit) => {
     const { lyre, network, pause } = visit
     const { expect = [], optional = [], wait, searchMs: timeoutMs } = settings
@@ -148,7 +151,7 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
       visit.warn(
         '--expect takes no pattern, because that cannot say who is missing: list the names',
       )
-    show(visit, survey, project)
+    show(visit, survey, compared)
     showDoubts(visit, survey, synced, wait)
     if (settings.acknowledge) {
       if (!(await acknowledge(visit, watch, wait))) return 1
@@ -163,7 +166,7 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
       survey = takeSurvey()
       if (fingerprintOf(survey) === fingerprintOf(before)) continue
       visit.print('')
-      show(visit, survey, project)
+      show(visit, survey, compared)
       showDoubts(visit, survey, synced, wait)
       await visit.output.ready()
     }

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { journalFlags, parseJournal } from '../../../cli/subcommands/install/updater/journal.ts'
 import { servePrograms } from '../../../cli/subcommands/install/updater/program-server.ts'
+import { shortLabelOf } from '../../../cli/subcommands/programs/targets.ts'
 import { Simulation } from '../../../sim/index.ts'
 import { text } from '../../../src/index.ts'
 import { updates } from '../../../src/libraries/files/index.ts'
@@ -243,4 +244,10 @@ t.test('journal entries may be split, binary, or dated backwards', async (t) => 
     ],
     position: 'b c',
   })
+})
+
+t.test('a program of the project is labelled like its node', async (t) => {
+  const program = { peer: { name: 'pi' } as never, app: 'shop', name: 'cam' }
+  t.equal(shortLabelOf(program, 'shop'), 'pi/cam')
+  t.equal(shortLabelOf(program, 'farm'), 'pi/shop@cam')
 })
