@@ -172,7 +172,7 @@ export class Reports {
       this.#scope.clear('map-invalid', about.topic)
       return
     }
-    const text = `the writers of ${count} entries of the map ${this.#name} lack the right write, so other nodes do not get these: let an owner run lyre map review, or lyre allow ROLE write ${quoted(`${this.#name}/*`)}`
+    const text = `the writers of ${count} entries of the map ${this.#name} lack the right write, so other nodes do not get these: let an owner run lyre map review, or add the right ("may" in a project file, otherwise lyre allow ROLE write ${quoted(`${this.#name}/*`)})`
     this.#scope.raise('map-invalid', text, { ...about, severity: 'warning', quietMs: NEVER })
   }
 

@@ -254,15 +254,28 @@ function explain(standing: Standing, actor: Actor, right: Right, name: string): 
   if (granted === undefined) {
     return `a node without a listed device key may not ${act}. An owner pairs its machine, or allows it for all such nodes with: ${allow(KEY_ONLY)}`
   }
+
+  const addTo = (place: string): string =>
+    `Add "${right}": [${JSON.stringify(name)}] to ${place} in the project file`
   const via = holder?.via
   if (via !== undefined && !standing.has(via, right, name)) {
-    return `a ${via} of ${granted.name} may not ${act}: the role ${via} lacks that rule. An owner adds it with: ${allow(via)}`
+    const hasProject = [...standing.devices.values()].some(({ roles }) => roles.some(isProgramRole))
+    const advice = hasProject ? addTo(`the role ${via}`) : `An owner adds it with: ${allow(via)}`
+    return `a ${via} of ${granted.name} may not ${act}: the role ${via} lacks that rule. ${advice}`
   }
   const [role] = granted.roles
   if (role === undefined) {
     return `${granted.name} may not ${act}: it has no role. An owner adds both with: lyre devices set ${quoted(granted.name)} --role ROLE, and ${allow('ROLE')}`
   }
-  return `${granted.name} may not ${act}: none of its roles (${granted.roles.join(', ')}) has that rule. An owner adds it with: ${allow(role)}`
+  const advice = granted.roles.some(isProgramRole)
+    ? addTo(`the program's "may"`)
+    : `An owner adds it with: ${allow(role)}`
+  return `${granted.name} may not ${act}: none of its roles (${granted.roles.join(', ')}) has that rule. ${advice}`
+}
+
+/** A project file gives each program the role APP@PROGRAM, and prunes rules that it lacks. */
+function isProgramRole(role: string): boolean {
+  return role.includes('@')
 }
 
 /** Quotes a word for a shell, if needed. */

@@ -36,7 +36,7 @@ export function dataOf(
     const open = [...byName(paths)].filter(([name]) => !data.has(name) && !notData.has(name))
     if (open.length === 0 || snapshot === undefined) continue
     const unconfirmed = history.hasNamedMachines ? open : open.filter(shippedBy(snapshot))
-    const warning = `${machine} has ${unconfirmed.map(([, path]) => path).join(', ')} as data, but no signed version says so: name each path with --data, or with --not-data`
+    const warning = `${machine} has ${unconfirmed.map(([, path]) => path).join(', ')} as data, but no signed version says so: name each path as data ("data" in a project file, otherwise --data), or with --not-data`
     if (history.hasNamedMachines) warn(warning)
     else if (unconfirmed.length > 0) throw new UsageError(warning)
     else for (const [name, path] of open) data.set(name, path)
@@ -51,7 +51,7 @@ export function dataOf(
   }
   if (Object.values(lists).every(isData)) return lists
   throw new UsageError(
-    `a release has at most ${DATA_MAX.paths} data paths (--data), with ${DATA_MAX.length} characters together: name their folders`,
+    `a release has at most ${DATA_MAX.paths} data paths ("data" in a project file, otherwise --data), with ${DATA_MAX.length} characters together: name their folders`,
   )
 }
 

@@ -29,7 +29,7 @@ export function exclusionsOf(installations: readonly Installation[]): Exclusion[
 
 /** Says what stays out of the deploy, and how to undo that. */
 export function describeExclusion({ patterns, peers }: Exclusion): string {
-  return `leaving out ${patterns.join(', ')}, which lyre install has excluded on ${namesOf(peers)}. To undo that, run lyre install with other patterns, or with --exclude= for none`
+  return `leaving out ${patterns.join(', ')}, which lyre install has excluded on ${namesOf(peers)}. To undo that, run lyre install with other patterns ("exclude" in a project file, otherwise --exclude, or --exclude= for none)`
 }
 
 /** Names the machines that may have been installed with patterns, but cannot announce them. */

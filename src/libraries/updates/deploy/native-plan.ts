@@ -124,7 +124,7 @@ export async function planNative(
       missing.push(...missingBuildsOf(one, decision, machines))
     } else if (decision.dependent.length > 0) {
       throw new UsageError(
-        `${entry.id} has no addon for the machine, and npm cannot install it there, because it is from no registry: copy it there, run sudo npm install --install-links --prefix /opt/lyre FOLDER, and add --exclude ${entry.path}`,
+        `${entry.id} has no addon for the machine, and npm cannot install it there, because it is from no registry: copy it there, run sudo npm install --install-links --prefix /opt/lyre FOLDER, and exclude ${entry.path} ("exclude" in a project file, otherwise --exclude)`,
       )
     }
   }

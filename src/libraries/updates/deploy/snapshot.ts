@@ -66,7 +66,7 @@ export async function takeSnapshot(
   const refuseChange = (changed: string | undefined): void => {
     if (changed === undefined) return
     throw new UsageError(
-      `${changed} has changed while ${folder} was read: wait until it is finished, or exclude it (--exclude)`,
+      `${changed} has changed while ${folder} was read: wait until it is finished, or exclude it ("exclude" in a project file, otherwise --exclude)`,
     )
   }
   refuseChange(reading.changed[0]?.name)
@@ -108,7 +108,7 @@ export function refuseIncomplete(
 ): void {
   if (leftOut.length > 0) {
     throw new UsageError(
-      `${folder} has entries that cannot be sent: ${listOf(leftOut)}. Replace them, or exclude them (--exclude)`,
+      `${folder} has entries that cannot be sent: ${listOf(leftOut)}. Replace them, or exclude them ("exclude" in a project file, otherwise --exclude)`,
     )
   }
   const names = new Set(files.map(({ name }) => name))
@@ -118,7 +118,7 @@ export function refuseIncomplete(
   if (journal === undefined) return
   const database = journal.name.replace(JOURNAL, '')
   throw new UsageError(
-    `the database ${database} is open, or was not closed: end its program, or exclude it with its journal (--exclude '${database}*')`,
+    `the database ${database} is open, or was not closed: end its program, or exclude it with its journal as '${database}*' ("exclude" in a project file, otherwise --exclude)`,
   )
 }
 
@@ -139,7 +139,7 @@ export async function dataPathOf(store: FileStore, folder: string, typed: string
   const name = [top.name, ...steps].join('/')
   if (!isData([name]) || /[*?,]/.test(typed) || (inner === undefined && portable.startsWith('/'))) {
     throw new UsageError(
-      `data (--data) has to be one path inside ${folder}, such as data/ or shop.db, and not ${JSON.stringify(typed)}`,
+      `data has to be one path inside ${folder}, such as data/ or shop.db, and not ${JSON.stringify(typed)} ("data" in a project file, otherwise --data)`,
     )
   }
   const found = await store.stat(store.join(top.path, steps.join('/'))).catch(() => undefined)

@@ -28,7 +28,7 @@ export function backupListOf(releaseFolder: string): string {
 
 /** The reasons that are reported for entries that were backed up, or could not be moved. */
 export const REASONS = {
-  leftOver: 'it was left over: if it is data, name it with --data',
+  leftOver: 'it was left over: if it is data, name it ("data" in a project file, otherwise --data)',
   inTheWay: 'it was in the way of the version',
   changed: 'it is a shipped file that was changed on the machine',
   earlier: 'it is an earlier copy of data that was saved again',

@@ -223,7 +223,7 @@ async function dataPathsOf(
   const paths = await Promise.all(typed.map((path) => dataPathOf(store, folder, path)))
   if (paths.length === 0 || isData([...new Set([...data, ...paths])])) return unlessEmpty(paths)
   throw new UsageError(
-    `an application has at most ${DATA_MAX.paths} data paths (--data), with ${DATA_MAX.length} characters together: name their folders`,
+    `an application has at most ${DATA_MAX.paths} data paths ("data" in a project file, otherwise --data), with ${DATA_MAX.length} characters together: name their folders`,
   )
 }
 

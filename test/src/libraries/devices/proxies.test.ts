@@ -114,3 +114,20 @@ t.test(
     t.same(valueTopics(), [])
   },
 )
+
+t.test('in a project, a refusal names the place in its file', async (t) => {
+  const { simulation, node, laptop, outcome } = await household(
+    t,
+    ['shop@door'],
+    ['shop@door serve lock', '-everyone set *'],
+  )
+  const door = await node('shop@door')
+  serve(door, lock, { open: () => {} })
+  door.set('state', 1)
+  await simulation.run(500)
+  t.match(door.refusals, [`Add "set": ["state"] to the program's "may" in the project file`])
+
+  const calls = new PageCalls(laptop, new OwnCaller(laptop))
+  const call = calls.invoke({ id: 1, service: 'lock', method: 'open', args: [] })
+  t.match(await outcome(call), 'Add "call": ["lock.open"] to the role tab in the project file')
+})
