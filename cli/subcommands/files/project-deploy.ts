@@ -10,6 +10,7 @@ import type { Visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { addRulesForDeploy, type ConsentFlags, readList } from '../devices/project-rules.ts'
 import {
+  adviseInstall,
   commandFor,
   compareMachines,
   describeDifferences,
@@ -70,7 +71,7 @@ function reviewMachines(
   installations: readonly Installation[],
 ): string[] {
   const differing = machines.filter(({ state }) => state === 'differs')
-  const install = commandFor(project, 'install', ...namesWith(machines, 'differs'))
+  const advice = adviseInstall(project, machines)
   const obstacles = differing.flatMap(({ name, differences }) => {
     const files = installations.find(({ peer }) => peer.name === name)?.programs ?? []
     return [
@@ -82,14 +83,12 @@ function reviewMachines(
   })
   if (obstacles.length > 0)
     throw new UsageError(
-      sanitize(`nothing is deployed, because ${obstacles.join('; ')}. Run: ${install}`),
+      sanitize(`nothing is deployed, because ${obstacles.join('; ')}. ${advice}`),
     )
 
   return [
     ...differing.map(describeDifferences),
-    ...(differing.length > 0
-      ? [`a deploy brings only code. For the settings, run: ${install}`]
-      : []),
+    ...(differing.length > 0 ? [`a deploy brings only code. ${advice}`] : []),
     ...namesWith(machines, 'unlisted').map((name) => describeUnlisted(project, name)),
   ]
 }

@@ -93,5 +93,5 @@ export function describeSplit(
   const known = all.filter(({ peer, version }) => names.has(peer.name) && version)
   if (new Set(known.map(({ version }) => version)).size < 2) return undefined
   const listed = known.map(({ peer, version }) => `${peer.name} ${version}`).sort()
-  return `the machines run different versions (${listed.join(', ')}): send the same one to all with lyre deploy`
+  return `the machines run different versions (${listed.join(', ')}): send the same one to all with lyre deploy. Their code may be the same, because the dates of files are part of a version`
 }

@@ -81,6 +81,8 @@ export interface Rollout {
   /** By group, the deploys that were offered before the first machine stopped offering its own. */
   readonly deploys: Map<string, readonly VersionMetadata[]>
   hasPassedProbation: boolean
+  /** The settings that the machines of a project had before this run, by name. */
+  formerSettings?: ReadonlyMap<string, Changes>
   /** Resolves when the latest admission has ended. */
   admitted?: Promise<unknown>
 }
@@ -210,6 +212,7 @@ export async function planMachine(setup: Setup, findings: Findings): Promise<Set
   const { settings, steps, warnings } = planSettings(described, saved, {
     variables: io.variables,
     replaced: flags.replaceSecret ?? [],
+    fleet: setup.rollout.formerSettings,
     passedOn: passedOnBy(flags),
   })
   const exclude = await reviewProjectPaths(setup, findings, settings.exclude)

@@ -116,6 +116,7 @@ function targetOf(exchange: (line: string) => Promise<unknown>, close: Target['c
     withoutNode: remote('withoutNode'),
     check: remote('check'),
     control: remote('control'),
+    mapFiles: remote('mapFiles'),
     remove: remote('remove'),
     close,
   }

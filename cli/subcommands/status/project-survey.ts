@@ -4,6 +4,7 @@ import { basename } from 'node:path'
 import type { Project } from '../../../project/model.ts'
 import type { Installation } from '../../../src/libraries/files/index.ts'
 import {
+  adviseInstall,
   commandFor,
   compareMachines,
   describeDifferences,
@@ -44,8 +45,7 @@ export function describeMachines(project: Project, { machines = [] }: ProjectSur
 
   const differing = machines.filter(({ state }) => state === 'differs')
   if (differing.length > 0) {
-    const install = commandFor(project, 'install', ...namesWith(machines, 'differs'))
-    lines.push(...differing.map(describeDifferences), `To apply ${file}, run: ${install}`)
+    lines.push(...differing.map(describeDifferences), adviseInstall(project, machines))
   }
   if (lines.length === 0) lines.push(`All machines have the settings of ${file}.`)
   return [

@@ -66,6 +66,12 @@ export function describeDifferences({ name, differences }: MachineComparison): s
   return `${name} ${differences.map(({ text }) => text).join(', ')}`
 }
 
+/** A difference does not show which side is newer, and an install would undo a colleague's. */
+export function adviseInstall(project: Project, machines: readonly MachineComparison[]): string {
+  const install = commandFor(project, 'install', ...namesWith(machines, 'differs'))
+  return `Your ${basename(project.file)} may be older than the machines: if others install too, pull their changes first. To apply it, run: ${install}`
+}
+
 export function describeUnlisted(project: Project, name: string): string {
   return `${name} runs ${project.name} and gets its deploys, but is not in ${basename(project.file)}. To end that, run: ${removalCommand(project, name)}`
 }

@@ -16,7 +16,8 @@ import { compare, remove } from '../machine-setup.ts'
 import { Passwords } from '../sudo-passwords.ts'
 import { commandFor, findMachines } from './comparison.ts'
 import { Connections } from './connections.ts'
-import { findMoves, type Move, reviewMove, unseenMoveWarnings } from './moves.ts'
+import { findStoredMaps, withMapsHeld } from './moved-maps.ts'
+import { findMoves, findWaiting, type Move, reviewMove, unseenMoveWarnings } from './moves.ts'
 import { InstallReport } from './report.ts'
 import { withRights } from './rights.ts'
 import { type Connected, checkAll, type FleetRun, installAll, setupOf } from './rollout.ts'
@@ -48,17 +49,16 @@ export async function installProject(
         flags.local ? createInstaller(project.name, io) : connections.open(ssh),
     }
 
-    let listCode = 0
+    let exitCode = 0
     try {
       if (!flags.local) hooks.print(`connecting to ${machines.map(({ ssh }) => ssh).join(', ')}`)
       const connected = await connectAll(run, machines)
+      run.rollout.formerSettings = new Map(
+        connected.map(({ machine, findings }) => [machine.name, findings.settings]),
+      )
       if (flags.remove) await removeAll(run, connected)
-      else if (connected.length > 0 && (await checkAll(run, connected))) {
-        const moves = await planMoves(run, connected, hooks)
-        const install = async (): Promise<void> =>
-          await installAll(run, connected, moves, await readMembership(run.flags, run.io))
-        listCode = await withRights(run, { machines, connected }, hooks, install)
-      }
+      else if (connected.length > 0 && (await checkAll(run, connected)))
+        exitCode = await changeAll(run, machines, connected, hooks)
     } finally {
       await connections.close()
     }
@@ -73,8 +73,27 @@ export async function installProject(
     )
     if (split) hooks.warn(sanitize(split))
     hooks.print(`Send the next version with: ${commandFor(project, 'deploy')}`)
-    return listCode
+    return exitCode
   })
+}
+
+/** @returns the exit code of the steps for rights and maps. */
+async function changeAll(
+  run: FleetRun,
+  machines: readonly ProjectMachine[],
+  connected: readonly Connected[],
+  hooks: VisitHooks,
+): Promise<number> {
+  const { moves, ready } = await planMoves(run, connected, hooks)
+  if (ready.length === 0) return 1
+
+  const maps = await findStoredMaps(ready, moves)
+  let mapsCode = 0
+  const listCode = await withRights(run, { machines, connected: ready }, hooks, async () => {
+    const membership = await readMembership(run.flags, run.io)
+    mapsCode = await withMapsHeld(run, maps, () => installAll(run, ready, moves, membership))
+  })
+  return listCode || mapsCode
 }
 
 /** All prompts of ssh and sudo come here, so that the user can leave during the rest. */
@@ -110,11 +129,12 @@ async function removeAll(run: FleetRun, connected: readonly Connected[]): Promis
   }
 }
 
+/** @returns the moves, and the machines that need not wait for another one. */
 async function planMoves(
-  { project, flags, io }: FleetRun,
+  { project, flags, io, report }: FleetRun,
   connected: readonly Connected[],
   { warn }: VisitHooks,
-): Promise<Move[]> {
+): Promise<{ moves: Move[]; ready: Connected[] }> {
   const installed = new Map<string, readonly string[]>()
   const note = (machine: string, programs: readonly { readonly name: string }[] = []): void =>
     void installed.set(
@@ -136,10 +156,17 @@ async function planMoves(
     if (findings.units.length > 0) installed.delete(findings.settings.name ?? findings.hostName)
   for (const { machine, findings } of connected) note(machine.name, findings.settings.programs)
 
-  const machines = connected.map(({ machine }) => machine)
+  // With --local, no command can install both sides of a move.
+  const candidates = flags.local ? [] : connected.map(({ machine }) => machine)
+  const waiting = findWaiting(project, candidates, installed)
+  for (const [machine, reason] of waiting) report.fail(machine, new Error(reason))
+  const ready = connected.filter(({ machine }) => !waiting.has(machine))
+
+  const machines = ready.map(({ machine }) => machine)
   const names = machines.map(({ name }) => name)
   const moves = findMoves(project, machines, installed)
-  for (const notice of moves.map((move) => reviewMove(project, move, names))) warn(sanitize(notice))
+  for (const notice of moves.map((move) => reviewMove(project, move, names, flags.replaceSecret)))
+    warn(sanitize(notice))
   for (const warning of unseenMoveWarnings(project, machines, installed)) warn(warning)
-  return moves
+  return { moves, ready }
 }

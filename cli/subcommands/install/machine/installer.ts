@@ -18,7 +18,7 @@ import type { ProcessIo } from '../../../shared/process-io.ts'
 import { readHeartbeats, readUntrusted } from '../health/heartbeats.ts'
 import { saveKeptNodes } from '../health/kept-nodes.ts'
 import { packageOf } from '../lyre-package-files.ts'
-import type { Changes, Settings } from '../settings.ts'
+import type { Changes, Program, Settings } from '../settings.ts'
 import { activate, findPrograms } from './activation.ts'
 import { type FoundUnit, findUnits, refuseForeign, settingsOf } from './existing-units.ts'
 import { keptFilesOf } from './kept-files.ts'
@@ -53,7 +53,7 @@ import {
   writeGeneration,
 } from './runtime-folder.ts'
 import type { Services } from './service-monitor.ts'
-import { linkFileOf, unitOf, unitsOf } from './systemd-units.ts'
+import { linkFileOf, stateOf, unitOf, unitsOf } from './systemd-units.ts'
 import { removeUndoRecord } from './undo-record.ts'
 import { removeUnits, type UnitSite } from './unit-switch.ts'
 
@@ -252,9 +252,12 @@ export class Installer {
 
   /** Stops a program that moves to another machine, or starts it again. */
   async control(verb: 'start' | 'stop', name: string): Promise<void> {
-    const programs = readSettings(this.#machine, this.#app)?.programs
-    const program = programs?.find((one) => one.name === name) ?? { name }
-    await this.#machine.run('systemctl', verb, unitOf(this.#app, program))
+    await this.#machine.run('systemctl', verb, unitOf(this.#app, this.#program(name)))
+  }
+
+  /** The files in which a program stores its maps. */
+  async mapFiles(name: string): Promise<string[]> {
+    return this.#machine.list(`/var/lib/${stateOf(this.#app, this.#program(name))}/maps`)
   }
 
   /** Removes the services and Lyre. The application, its data and the keys stay. */
@@ -275,6 +278,11 @@ export class Installer {
     const isCurrent = (await this.#machine.targetOf(currentOf(this.#app))) === this.#id
     await this.#machine.remove(this.#incoming)
     if (!isCurrent) await this.#machine.remove(`${this.#installFolder}/${this.#id}`)
+  }
+
+  #program(name: string): Program {
+    const programs = readSettings(this.#machine, this.#app)?.programs
+    return programs?.find((one) => one.name === name) ?? { name }
   }
 
   get #incoming(): string {

@@ -73,7 +73,7 @@ t.test('a deploy needs no flag, and --back neither builds nor compares', POSIX, 
 t.test('a missing program stops a deploy, and other differences warn', POSIX, async (t) => {
   const { site, describe, command } = await begin(t)
   describe({ machines: { a: FAN, b: { programs: ['fan', 'pump'] } } })
-  const lacking = /b lacks the program pump.* install b --project/s
+  const lacking = /b lacks the program pump.*pull.* install b --project/s
   t.match(await command('deploy'), { code: 2, errors: lacking })
   t.match(await command('status'), { code: 1, text: lacking })
   t.same(site.tried, [])

@@ -8,6 +8,7 @@ import { Connections } from '../../../../cli/subcommands/install/fleet/connectio
 import { Handover } from '../../../../cli/subcommands/install/fleet/handover.ts'
 import {
   findMoves,
+  findWaiting,
   reviewMove,
   unseenMoveWarnings,
 } from '../../../../cli/subcommands/install/fleet/moves.ts'
@@ -102,6 +103,23 @@ t.test('a reserved name moves only if its old copy can stop, or is gone', async 
   const alone = new Map([['b', ['fan']]])
   t.same(findMoves(project, [server], alone), [])
   t.match(unseenMoveWarnings(project, [server], alone), [/^pump is new on b. If it comes from a,/])
+})
+
+t.test('a machine keeps a program until its new machine can be installed', async (t) => {
+  const waiting = (connected, installed: Record<string, string[]>): string[] => [
+    ...findWaiting(project, connected, new Map(Object.entries(installed))).values(),
+  ]
+  t.match(waiting([plain], { a: ['pump'] }), [/keeps pump until b .* install a b/])
+  t.match(waiting([plain], { a: ['pump'], b: [] }), [/keeps pump/])
+  t.same(waiting([plain], { a: ['pump'], b: ['pump'] }), [])
+  t.same(waiting([plain, server], { a: ['pump'], b: [] }), [])
+  t.same(waiting([plain], { a: ['deleted'] }), [])
+})
+
+t.test('a program with a secret moves only together with its old machine', async (t) => {
+  const move = { program: { ...plain.programs[0], secrets: ['TOKEN'] }, from: 'a', to: 'b' }
+  t.throws(() => reviewMove(project, move, ['b']), /TOKEN.* install a b/)
+  t.match(reviewMove(project, move, ['b'], ['TOKEN']), /also runs there/)
 })
 
 t.test('after a failed move, the old copy starts only if the new one is gone', async (t) => {

@@ -64,6 +64,23 @@ t.test('a machine gets a secret once, and keeps it until a flag names it', async
   t.throws(() => plan(describe([program('a', { secrets: ['EMPTY'] })])), /no value .* EMPTY/)
 })
 
+t.test('a program brings its secret from the machine where it runs', async (t) => {
+  const other = program('other', { secrets: ['TOKEN'] })
+  const having = (value: string, ...programs) => ({ programs, secrets: [['TOKEN', value]] })
+  const tokenOf = (saved, { kept = [], replaced = [] } = {}) => {
+    const pi = describe([uploader, other])
+    pi.project.machines = [pi.machine, { name: 'old', programs: kept }]
+    const fleet = new Map([['old', having('real', uploader)]])
+    return tokensOf(plan(pi, saved, { fleet, replaced }).settings)[0]
+  }
+  t.equal(tokenOf({}), 'real')
+  t.equal(tokenOf(having('left over')), 'real')
+  t.equal(tokenOf({}, { replaced: ['TOKEN'] }), 'from-the-file')
+  t.throws(() => tokenOf(having('own', other)), /different values .* TOKEN/)
+  t.equal(tokenOf({}, { kept: [uploader] }), 'real', 'a further copy')
+  t.equal(tokenOf(having('own', other), { kept: [uploader] }), 'own')
+})
+
 t.test('a secret leaves with its program, unless the machine has the only copy', async (t) => {
   t.same(plan(describe([pump]), { secrets: [['TOKEN', 'from-the-file']] }).settings.secrets, [])
   const { settings, warnings } = plan(describe([pump]), { secrets: [['TOKEN', 'real']] })
