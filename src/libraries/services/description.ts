@@ -1,4 +1,4 @@
-// Describes the methods of a service, in a node and in a browser tab.
+// Describes the methods of a service.
 
 import type { MethodDescription } from '../../../protocol/descriptions/descriptions.ts'
 import { jsonSchemaOf } from '../kit.ts'
