@@ -5,6 +5,7 @@ import { utf8 } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { isObject } from '../base/plain-data.ts'
 import { type Hint, isControl, type Platform, rangeOf, readHint } from './home-assistant-hints.ts'
+import { selectOptionsOf, selectStateOf } from './home-assistant-select.ts'
 import { listedMethods } from './mqtt.ts'
 import type { NodeInfo } from './payloads.ts'
 import { encodeLevel, HOME_ASSISTANT, topicOf } from './topics.ts'
@@ -156,6 +157,7 @@ const PAYLOADS: Readonly<Record<Platform, object>> = {
   switch: { payload_on: '[true]', payload_off: '[false]', state_on: 'true', state_off: 'false' },
   button: { payload_press: '[]' },
   number: { command_template: '[{{ value }}]' },
+  select: {},
 }
 
 function entityOf(
@@ -164,7 +166,7 @@ function entityOf(
   hint: Hint,
   report: (cause: string) => void,
 ): Entity | undefined {
-  const { platform, call, options } = hint
+  const { platform, call, options, choices } = hint
   const { key, field, value } = source
   if (isObject(value)) {
     if (node.hints.has(pathOf(source))) report(`has no effect: ${NO_STATE}`)
@@ -191,10 +193,11 @@ function entityOf(
     ...options,
     ...(type && {
       state_topic: topicOf({ kind: 'value', ...place, key }),
-      value_template: templateOf(deviceClass === 'timestamp' ? 'timestamp' : type, field),
+      value_template: templateOf(deviceClass === 'timestamp' ? 'timestamp' : type, field, choices),
     }),
     ...(method && { command_topic: topicOf({ kind: 'call', ...place, ...method }) }),
     ...PAYLOADS[platform],
+    ...(choices && selectOptionsOf(choices)),
     ...(group !== undefined && { lyre_group: encodeLevel(group) }),
   }
 }
@@ -234,7 +237,11 @@ function findMethod(
 }
 
 /** The Jinja template for a state. A payload of another type gives `None`, the state "unknown" (home-assistant.md 2.3). */
-function templateOf(type: StateType | 'timestamp', field: string | undefined): string {
+function templateOf(
+  type: StateType | 'timestamp',
+  field: string | undefined,
+  choices: Hint['choices'],
+): string {
   const v = field === undefined ? 'value_json' : 'v'
   const state = {
     boolean: `${v} | lower if ${v} is boolean`,
@@ -243,7 +250,7 @@ function templateOf(type: StateType | 'timestamp', field: string | undefined): s
     // A timestamp above 10^11 is in milliseconds, and a smaller one is in seconds.
     timestamp: `${v}[:${STATE_LENGTH_MAX}] if ${v} is string else (${v} / 1000 if ${v} > 100000000000 else ${v}) | timestamp_utc if ${v} is number and ${v} is not boolean`,
   }[type]
-  const template = `{{ ${state} else none }}`
+  const template = `{{ ${choices ? selectStateOf(choices, v) : state} else none }}`
   if (field === undefined) return template
   // Jinja reads the escapes of a JSON string, so the name of a field cannot become code.
   return `{% set v = value_json.get(${JSON.stringify(field)}) if value_json is mapping else none %}${template}`

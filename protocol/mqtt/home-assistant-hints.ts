@@ -3,9 +3,14 @@
 
 import { WireError } from '../base/errors.ts'
 import { isObject } from '../base/plain-data.ts'
+import type { Choice } from '../descriptions/fields.ts'
 
+const HINTED_PLATFORMS = ['sensor', 'binary_sensor', 'switch', 'button', 'number'] as const
 /** The kinds of entities that a bridge announces. */
-export const PLATFORMS = ['sensor', 'binary_sensor', 'switch', 'button', 'number'] as const
+export const PLATFORMS = [...HINTED_PLATFORMS, 'select'] as const
+
+/** The field that makes a derived hint a `select`. A symbol, so that no hint of a peer has it. */
+export const CHOICES = Symbol('choices')
 
 /** One of PLATFORMS. */
 export type Platform = (typeof PLATFORMS)[number]
@@ -20,6 +25,7 @@ export interface Hint {
   readonly options: Readonly<Record<string, unknown>>
   /** Whether Home Assistant takes only numbers as states. */
   readonly isNumeric: boolean
+  readonly choices?: readonly Choice[]
 }
 
 interface Rule {
@@ -78,6 +84,7 @@ const RULES: Readonly<Record<Platform, Rules>> = {
   binary_sensor: OF_SENSORS,
   switch: { ...OF_CONTROLS, device_class: oneOf('outlet', 'switch') },
   button: { ...OF_CONTROLS, device_class: oneOf('identify', 'restart', 'update') },
+  select: OF_CONTROLS,
   number: {
     ...OF_CONTROLS,
     device_class: CLASS,
@@ -101,7 +108,7 @@ const UNITS = new Map<unknown, Rule>([
 
 /** Whether the entities of a platform call a method. */
 export function isControl(platform: unknown): boolean {
-  return platform === 'switch' || platform === 'button' || platform === 'number'
+  return ['switch', 'button', 'number', 'select'].includes(platform as string)
 }
 
 /** The range that Home Assistant accepts for a number entity with these options. */
@@ -119,9 +126,15 @@ export function readHint(given: unknown, usual: Platform | undefined): Hint {
   if (!isObject(hint) || Symbol.iterator in hint) {
     throw wrong('it has to be an object, or false')
   }
-  const { platform: named, call, ...options } = hint as Record<string, unknown>
-  const platform = (named ?? (call === undefined ? usual : 'switch')) as Platform | undefined
-  if (platform !== undefined) check('platform', platform, oneOf(...PLATFORMS))
+  const {
+    platform: named,
+    call,
+    [CHOICES]: choices,
+    ...options
+  } = hint as Record<string, unknown> & { [CHOICES]?: readonly Choice[] }
+  const control = choices === undefined ? 'switch' : 'select'
+  const platform = (named ?? (call === undefined ? usual : control)) as Platform | undefined
+  if (platform !== undefined && !choices) check('platform', platform, oneOf(...HINTED_PLATFORMS))
   if (isControl(platform)) check('call', call, textLike(/.\../s, 'a method such as lamp.set'))
   else if (call !== undefined) throw wrong('only a switch, a button or a number has the field call')
   const rules = RULES[platform ?? 'sensor']
@@ -135,7 +148,13 @@ export function readHint(given: unknown, usual: Platform | undefined): Hint {
   const [min, max] = rangeOf(options)
   if (min >= max) throw wrong(`min has to be less than max, but they are ${min} and ${max}`)
   const isNumeric = platform === 'number' || (platform === 'sensor' && checkUnits(options))
-  return { platform, call: call as string | undefined, options, isNumeric }
+  return {
+    platform,
+    call: call as string | undefined,
+    options,
+    isNumeric,
+    ...(choices && { choices }),
+  }
 }
 
 /** @returns whether a sensor with these options is numeric. @throws WireError if they do not go together. */

@@ -48,7 +48,8 @@ export function readAnnounced(bodies: ReadonlyMap<number, Body>): Announced {
       const { unique_id: uniqueId, ...entity } = Object(component)
       const [id = '', platform] = key.split('-')
       const isOurs = typeof uniqueId === 'string' && uniqueId.endsWith(`_${id}`)
-      const isFlat = !Object.values(entity).some(isObject)
+      const { options, ...others } = entity
+      const isFlat = !Object.values(others).concat(options).some(isObject)
       const isKnown = platform === entity.platform && PLATFORMS.includes(entity.platform)
       if (isOurs && isFlat && isKnown && !announced.has(id)) announced.set(id, { entity, part })
     }

@@ -8,6 +8,7 @@ import {
   MIGRATE,
   readAnnounced,
 } from '../../../protocol/mqtt/home-assistant.ts'
+import { withDescribedHints } from '../../../protocol/mqtt/home-assistant-described.ts'
 import {
   type DescribedNode,
   methodsInHints,
@@ -77,7 +78,7 @@ class Device {
   readonly #session: Session
   readonly #pace: HomeAssistantPace
   readonly #timer: ResettableTimer
-  #node: DescribedNode
+  #node: ExportedNode
   #hasHints = false
   #isHere = false
   /** Undefined until the stored messages are read. */
@@ -149,7 +150,7 @@ class Device {
     const session = this.#session
     const longestTopic = this.#topicOf(ENTITIES_MAX)
     const bytesMax = session.payloadBytesMax(longestTopic, MIGRATE)
-    const plan = planDiscovery(this.#node, former, {
+    const plan = planDiscovery(this.#described(), former, {
       now: session.lyre.clock.now(),
       prefix: session.settings.discoveryPrefix,
       bytesMax,
@@ -177,7 +178,7 @@ class Device {
   /** Reads the retained discovery messages, because another bridge may have announced this node. */
   async #readStored(): Promise<Announced> {
     const session = this.#session
-    const parts = await readParts(session, this.#node, session.settings.discoveryPrefix)
+    const parts = await readParts(session, this.#described(), session.settings.discoveryPrefix)
     if (parts.size > 0 || this.confirmed === undefined) return readAnnounced(parts)
     this.#isRepeated = true
     return this.confirmed
@@ -188,11 +189,16 @@ class Device {
     return configTopic(site, this.#node.name, discoveryPrefix, part)
   }
 
-  #copy(node: ExportedNode): DescribedNode {
-    const { name, methods, values, hints = new Map() } = node
+  #copy(node: ExportedNode): ExportedNode {
+    return { ...node, values: new Map(node.values), hints: new Map(node.hints) }
+  }
+
+  #described(): DescribedNode {
+    const { name, methods, values, description, hints: given = new Map() } = this.#node
     const { site, calls } = this.#session.settings
-    const served = isBack(node) ? methods : methodsInHints(hints, calls)
-    return { site, name, methods: served, values: new Map(values), hints: new Map(hints) }
+    const hints = withDescribedHints({ values, hints: given }, description, calls)
+    const served = isBack(this.#node) ? methods : methodsInHints(hints, calls)
+    return { site, name, methods: served, values, hints }
   }
 }
 

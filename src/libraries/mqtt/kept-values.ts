@@ -3,6 +3,7 @@
 
 import { isEqual, type Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
+import type { Description } from '../../../protocol/descriptions/descriptions.ts'
 import { type BridgedValue, encodeValue } from '../../../protocol/mqtt/payloads.ts'
 import { ROOT } from '../../../protocol/mqtt/topics.ts'
 import { type Actor, type ResettableTimer, Rights, type Scope } from '../kit.ts'
@@ -21,6 +22,7 @@ export interface Kept {
   readonly values: ReadonlyMap<string, BridgedValue>
   /** Undefined if the values were read from the broker. */
   readonly hints: ReadonlyMap<string, unknown> | undefined
+  readonly description: Description | undefined
 }
 
 /** The node that has set a value. */
@@ -42,6 +44,8 @@ interface Entry {
 interface ValuesOfName {
   uuid: Uuid
   hints?: ReadonlyMap<string, unknown>
+  /** The last one that arrived. A sensor may sleep again before it is asked. */
+  description?: Description
   readonly entries: Map<string, Entry>
 }
 
@@ -74,9 +78,9 @@ export class KeptValues {
   get(name: string): Kept | undefined {
     const named = this.#byName.get(name)
     if (named === undefined) return undefined
-    const { uuid, hints, entries } = named
+    const { uuid, hints, description, entries } = named
     const values = new Map(Array.from(entries, ([key, { value }]) => [key, value]))
-    return { uuid, hints, values, goneAt: goneAtOf(named) }
+    return { uuid, hints, description, values, goneAt: goneAtOf(named) }
   }
 
   /** Replaces the value of a key. A value without `keepMs` only deletes the old one. */
@@ -113,10 +117,15 @@ export class KeptValues {
   }
 
   /** Starts the `keepMs` countdown of this node's values. Its hints disappear when it exits, so a copy is kept here. */
-  handleExit({ uuid, name }: Setter, hints: ReadonlyMap<string, unknown>): void {
+  handleExit(
+    { uuid, name }: Setter,
+    hints: ReadonlyMap<string, unknown>,
+    description?: Description,
+  ): void {
     const named = this.#byName.get(name)
     if (named === undefined) return
     if (named.uuid === uuid) named.hints = hints
+    if (named.uuid === uuid && description !== undefined) named.description = description
     for (const entry of named.entries.values()) {
       if (entry.uuid !== uuid || entry.goneAt !== NEVER) continue
       entry.goneAt = this.#scope.lyre.clock.now()

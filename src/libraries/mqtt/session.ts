@@ -1,6 +1,7 @@
 // What the parts of a bridge get: one connection to the broker, and the nodes that the site exports. Each part is started for
 // each session and ends with its scope, so nothing is queued while the bridge is disconnected.
 
+import type { Description } from '../../../protocol/descriptions/descriptions.ts'
 import type { RetainedHashes } from '../../../protocol/mqtt/digest.ts'
 import type { Body, BridgedValue, NodeInfo } from '../../../protocol/mqtt/payloads.ts'
 import type { Lyre, Scope, WarningCode } from '../kit.ts'
@@ -58,6 +59,7 @@ export interface ExportedNode extends NodeInfo {
    * never met the node.
    */
   readonly hints: ReadonlyMap<string, unknown> | undefined
+  readonly description?: Description | undefined
 }
 
 /** The named nodes of this site that are here, or whose values are still kept. */

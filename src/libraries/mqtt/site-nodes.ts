@@ -2,6 +2,7 @@
 // Spec: mqtt.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { Description } from '../../../protocol/descriptions/descriptions.ts'
 import {
   HINT_PREFIX,
   isListedValue,
@@ -23,7 +24,7 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { NodeStatus } from '../../../protocol/status/status.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Lyre, Scope, ValueEvent } from '../kit.ts'
-import { type Server, watchServers } from '../services/index.ts'
+import { type Server, watchDescriptions, watchServers } from '../services/index.ts'
 import { KeptValues, type Setter } from './kept-values.ts'
 import type { BridgeSettings } from './options.ts'
 import type { Reports } from './problem-reports.ts'
@@ -40,6 +41,7 @@ interface Member extends Setter {
   readonly values: Map<string, BridgedValue>
   readonly hints: Map<string, unknown>
   methods: NodeInfo['methods']
+  description?: Description
   /** The node's problems as a value. Undefined until the node has reported them. */
   problems?: BridgedValue
   /** Cancels the node's WAKING_MS timer. Undefined while the node is a visitor: one that has had no listed value, method or hint. */
@@ -84,6 +86,7 @@ export class SiteNodes implements ExportedNodes {
     }
     listener.on('value', (event) => this.#handleValue(event))
     if (settings.calls.length > 0) watchServers(listener, (servers) => this.#handleServers(servers))
+    if (settings.homeAssistant) this.#followDescriptions()
     if (!isListedValue(settings, PROBLEMS_KEY, undefined)) return
     const watch = listener.watchStatus().on('change', ({ peer: { uuid } }) => {
       const status = watch.list().find(({ peer }) => peer.uuid === uuid)
@@ -119,7 +122,19 @@ export class SiteNodes implements ExportedNodes {
     const isOnline = isNodeOnline(presence, values.values())
     const groups = this.#settings.groups.filter((group) => peer?.groups.includes(group))
     const isVisitor = member.cancel === undefined
-    return { name, uuid, isOnline, isHere: true, isVisitor, groups, methods, values, hints }
+    const description = member.description ?? kept?.description
+    return {
+      name,
+      uuid,
+      isOnline,
+      isHere: true,
+      isVisitor,
+      groups,
+      methods,
+      values,
+      hints,
+      description,
+    }
   }
 
   watch(watcher: (name: string) => void): () => void {
@@ -238,7 +253,7 @@ export class SiteNodes implements ExportedNodes {
     this.#byUuid.delete(uuid)
     if (rest.length > 0) this.#byName.set(member.name, rest)
     else this.#byName.delete(member.name)
-    this.#kept.handleExit(member, member.hints)
+    this.#kept.handleExit(member, member.hints, member.description)
     this.#touch(member)
   }
 
@@ -270,6 +285,17 @@ export class SiteNodes implements ExportedNodes {
     else member.values.set(key, listed)
     this.#handleHint(member.hints, key, value)
     this.#handleChange(member)
+  }
+
+  #followDescriptions(): void {
+    const watch = watchDescriptions(this.#listener, ({ uuid }) => {
+      const member = this.#byUuid.get(uuid)
+      const description = watch.get(uuid)
+      // The entities of a node that exits have to stay as they are.
+      if (member === undefined || description === undefined) return
+      member.description = description
+      this.#touch(member)
+    })
   }
 
   #handleHint(hints: Map<string, unknown>, key: string, value: unknown): void {

@@ -1,9 +1,11 @@
 /** What a bridge tells Home Assistant over time. */
 
 import t from 'tap'
+import { z } from 'zod'
 import { configTopic } from '../../../../protocol/mqtt/home-assistant.ts'
 import { GRACE_MS } from '../../../../protocol/mqtt/home-assistant-plan.ts'
 import { Simulation } from '../../../../sim/index.ts'
+import { typedValues } from '../../../../src/index.ts'
 import { bridgeMqtt, forgetMqttNode } from '../../../../src/libraries/mqtt/index.ts'
 import { defineService, serve } from '../../../../src/libraries/services/index.ts'
 import { Broker } from '../../../support/broker.ts'
@@ -60,6 +62,23 @@ t.test('the topics in a discovery message switch a lamp and show its state', asy
   await run(30_000)
   t.equal(broker.texts('homeassistant/#').length, 1, 'the device stays as it is')
   t.same(warnings, [])
+})
+
+t.test('a validator makes an entity, which outlasts its bridge and its node', async (t) => {
+  const { simulation, lamp, run, take, warnings, first, bridge } = await startHouse(t)
+  const mode = z.enum(['warm', 'cold']).meta({ title: 'Mode', call: 'lamp.set' })
+  serve(lamp, defineService('lamp'), { set() {} })
+  typedValues(lamp, { mode }).set('mode', 'warm', { keepMs: 60_000 })
+  await lamp.start()
+  await run()
+  t.has(take(), [[{ platform: 'select', name: 'Mode', options: ['warm', 'cold'] }]])
+
+  await simulation.runUntil(first.close())
+  await bridge()
+  await run()
+  await simulation.runUntil(lamp.stop())
+  await run()
+  t.same([take(), warnings], [[], []])
 })
 
 t.test('a device shows the problems of its node, if they are listed', async (t) => {
