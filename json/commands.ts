@@ -71,7 +71,7 @@ async function waitForPeers(
 
 function execute(lyre: Lyre, { verb, fields }: Command): CommandReply {
   const object = fields[verb] as string
-  const { content, value } = fields as { content: (string | Uint8Array)[]; value?: unknown }
+  const { content } = fields as { content: (string | Uint8Array)[] }
   switch (verb) {
     case 'join':
       lyre.join(object)
@@ -83,11 +83,8 @@ function execute(lyre: Lyre, { verb, fields }: Command): CommandReply {
       return { reply: verb, group: object, count: lyre.shout(object, content) }
     case 'whisper':
       return whisper(lyre, object, content)
-    case 'set': {
-      const { group, keepMs, ageMs } = fields as ValueOptions
-      lyre.set(object, valueFromJson(value), { group, keepMs, ageMs })
-      return undefined
-    }
+    case 'set':
+      return void runSet(lyre, fields)
     case 'values':
       return { reply: verb, values: lyre.values(object || undefined).map(peerValueToJson) }
     case 'peers':
@@ -97,6 +94,12 @@ function execute(lyre: Lyre, { verb, fields }: Command): CommandReply {
     default:
       return 'stop'
   }
+}
+
+/** Executes the command `set` on a node, or on its typed values. */
+export function runSet(target: Pick<Lyre, 'set'>, { set: key, value, ...rest }: JsonLine): void {
+  const { group, keepMs, ageMs } = rest as ValueOptions
+  target.set(key as string, valueFromJson(value), { group, keepMs, ageMs })
 }
 
 /** Sends a whisper. If the peer is not here, the count is 0, as in the API. If several peers have the name, it is an error. */

@@ -1,7 +1,12 @@
 // `lyre services`: lists which peers serve what, and leaves.
 
 import { serverToJson } from '../../json/calls.ts'
-import { findServers, type Server } from '../../src/libraries/services/index.ts'
+import {
+  type Description,
+  findServers,
+  type Server,
+  watchDescriptions,
+} from '../../src/libraries/services/index.ts'
 import {
   type MinimumWaitSettings,
   type NodeSettings,
@@ -23,14 +28,21 @@ import type { Subcommand } from '../shared/subcommand.ts'
 import { visit } from '../shared/subcommand-runner.ts'
 import { sanitize } from '../terminal/control-characters.ts'
 import { tableOf } from '../terminal/table.ts'
+import { signatureOf } from './method-signatures.ts'
 
 /** The flags of `lyre services`. */
 type ServicesSettings = NodeSettings & PeerFilterSettings & MinimumWaitSettings
+
+interface DescribedServer extends Server {
+  /** The JSON Schema of the arguments of each described method, by `SERVICE.METHOD`. */
+  readonly schemas: ReadonlyMap<string, unknown>
+}
 
 /** Longer names are cut. */
 const CELL_LENGTH_MAX = 60
 /** A longer list of methods goes on in the next row. */
 const METHODS_LENGTH = 40
+const SIGNATURE_LENGTH_MAX = 300
 const HEADS = ['NAME', 'UUID', 'SERVICES', 'METHODS']
 
 /** Declares the flags and the action of `lyre services`. */
@@ -41,6 +53,7 @@ export function declare(subcommand: Subcommand): void {
     `
 Programs serve with serve() of lyre/services. Call their methods with lyre call.
 A ? stands for methods that a peer does not list.
+Methods with a validator show their arguments, and [optional] ones in brackets.
 
 Examples:
   lyre services
@@ -53,13 +66,15 @@ Examples:
 function listServices(settings: ServicesSettings, io: ProcessIo): Promise<number> {
   return visit(settings, io, async (visit) => {
     const { lyre, print, printJson } = visit
+    const descriptions = watchDescriptions(lyre)
     await lyre.start({ signal: visit.signal })
     const answer = await visit.gather((options) => findServers(lyre, options), settings.wait)
     const found = answer.items
       .filter(({ peer }) => isChosen(peer, settings))
       .map(sortServices)
+      .map((server) => withSchemas(server, descriptions.get(server.peer.uuid)))
       .sort((one, other) => comparePeers(one.peer, other.peer))
-    printJson({ reply: 'services', servers: found.map(serverToJson), ...completenessOf(answer) })
+    printJson({ reply: 'services', servers: found.map(toJson), ...completenessOf(answer) })
     if (found.length === 0) reportEmpty(visit, settings, 'serves anything')
     else print(tableOf(HEADS, found.flatMap(rowsOf)))
     return 0
@@ -71,8 +86,23 @@ function sortServices({ peer, services, methods }: Server): Server {
   return { peer, services: sorted(services), methods: Object.fromEntries(lists) }
 }
 
+function withSchemas(server: Server, description: Description | undefined): DescribedServer {
+  const schemas = new Map<string, unknown>()
+  for (const { service, method, schema } of description?.methods ?? []) {
+    if (schema && server.services.includes(service)) schemas.set(`${service}.${method}`, schema)
+  }
+  return { ...server, schemas }
+}
+
+function toJson({ schemas, ...server }: DescribedServer): object {
+  return {
+    ...serverToJson(server),
+    ...(schemas.size > 0 && { arguments: Object.fromEntries(schemas) }),
+  }
+}
+
 /** A row for each service. */
-function rowsOf({ peer, services, methods }: Server): string[][] {
+function rowsOf({ peer, services, methods, schemas }: DescribedServer): string[][] {
   return services.flatMap((service) => {
     const head = [
       sanitize(peer.name, CELL_LENGTH_MAX),
@@ -80,7 +110,10 @@ function rowsOf({ peer, services, methods }: Server): string[][] {
       sanitize(service, CELL_LENGTH_MAX),
     ]
     const names = (Object.hasOwn(methods, service) && methods[service]) || ['?']
-    return listsOf(names).map((list, index) => [
+    const signatures = names.map((name) =>
+      signatureOf(sanitize(name, CELL_LENGTH_MAX), schemas.get(`${service}.${name}`)),
+    )
+    return listsOf(signatures).map((list, index) => [
       ...head.map((cell) => (index === 0 ? cell : '')),
       list,
     ])
@@ -96,7 +129,7 @@ function listsOf(names: readonly string[]): string[] {
       lists.push(`${list},`)
       list = ''
     }
-    list += `${list === '' ? '' : ', '}${sanitize(name, CELL_LENGTH_MAX)}`
+    list += `${list === '' ? '' : ', '}${sanitize(name, SIGNATURE_LENGTH_MAX)}`
   }
   return [...lists, list]
 }

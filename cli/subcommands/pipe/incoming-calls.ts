@@ -27,6 +27,7 @@ import {
   serve,
 } from '../../../src/libraries/services/index.ts'
 import { CancelledCalls, type SingleMethod } from './cancelled-calls.ts'
+import { ARGUMENT_SCHEMAS, argumentsValidatorOf } from './given-schemas.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'
 import { ServedCall } from './served-call.ts'
 
@@ -43,6 +44,7 @@ interface ServeFields {
   readonly methods: readonly string[]
   readonly oneAtATime?: readonly string[]
   readonly cancelTimeoutMs?: number
+  readonly arguments?: Readonly<Record<string, readonly JsonLine[]>>
 }
 
 /** A call on its way to the program. */
@@ -73,7 +75,7 @@ const ERROR: Field = (value, key) =>
 export const SERVER_COMMANDS: Readonly<Record<string, Shape>> = {
   serve: {
     needed: { serve: NAME, methods: METHODS },
-    optional: { oneAtATime: METHODS, cancelTimeoutMs: DURATION },
+    optional: { oneAtATime: METHODS, cancelTimeoutMs: DURATION, arguments: ARGUMENT_SCHEMAS },
   },
   withdraw: { needed: { withdraw: NAME } },
   answer: { needed: { answer: COUNT }, optional: { value: ANY, error: ERROR, done: BOOLEAN } },
@@ -103,19 +105,27 @@ export class IncomingCalls {
       serve: service,
       methods,
       oneAtATime = [],
+      arguments: schemas = {},
       cancelTimeoutMs = CANCEL_TIMEOUT_MS,
     } = fields as unknown as ServeFields
     if (!oneAtATime.every((method) => methods.includes(method))) {
       throw new UsageError('"oneAtATime" has a name that is not in "methods"')
     }
-    const options = Object.fromEntries(oneAtATime.map((method) => [method, { oneAtATime: true }]))
+    const options = new Map<string, object>(oneAtATime.map((name) => [name, { oneAtATime: true }]))
+    for (const [method, list] of Object.entries(schemas)) {
+      if (!methods.includes(method)) {
+        throw new UsageError('"arguments" has a name that is not in "methods"')
+      }
+      options.set(method, { ...options.get(method), arguments: argumentsValidatorOf(list) })
+    }
+
     const handlerOf = (method: string): ((...args: readonly unknown[]) => Promise<unknown>) => {
       const name = `${service}.${method}`
       const single = oneAtATime.includes(method) ? { name, cancelTimeoutMs } : undefined
       return (...args) => this.#handle({ service, method, args, context: callContext(), single })
     }
     const handlers = Object.fromEntries(methods.map((method) => [method, handlerOf(method)]))
-    const definition = defineService<typeof handlers>(service, options)
+    const definition = defineService<typeof handlers>(service, Object.fromEntries(options))
     const onError = (error: unknown): void => this.#report(error)
     this.#served.set(service, serve(this.#lyre, definition, handlers, { onError }))
     const reserved = methods.filter((method) => method in Object.prototype)

@@ -14,13 +14,14 @@ import {
   strandedOf,
 } from '../../../json/maps.ts'
 import { MemoryLimit } from '../../../json/memory-limit.ts'
-import type { Lyre } from '../../../src/index.ts'
+import { type Lyre, UsageError } from '../../../src/index.ts'
 import {
   MapError,
   openMap,
   type ReviewedEntry,
   type SharedMap,
 } from '../../../src/libraries/maps/index.ts'
+import { KEY_SCHEMAS, keyValidatorsOf } from './given-schemas.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'
 
 /** The commands about maps. */
@@ -29,6 +30,7 @@ export const MAP_COMMANDS = {
   mapWatch: { needed: { mapWatch: NAME }, optional: { key: TEXT } },
   ...MAP_CHANGES,
   mapClose: { needed: { mapClose: NAME } },
+  mapOpen: { needed: { mapOpen: NAME, keys: KEY_SCHEMAS } },
 }
 
 /** Memory limit for map events that the program has not read. */
@@ -80,6 +82,7 @@ export class PipeMaps {
   async #execute(name: string, command: Command): Promise<object | undefined> {
     const { verb, fields } = command
     if (verb === 'mapClose') return void (await this.#forget(name)?.close())
+    if (verb === 'mapOpen') return void (await this.#openMap(name, fields))
     const open = this.#open.get(name) ?? (await this.#openMap(name))
     const { map, watches } = open
     const { key: pattern = '*' } = fields as { readonly key?: string }
@@ -110,8 +113,12 @@ export class PipeMaps {
     return entries
   }
 
-  async #openMap(name: string): Promise<OpenMap> {
-    const map = await openMap(this.#lyre, name, { memory: this.#isMemory })
+  async #openMap(name: string, { keys }: JsonLine = {}): Promise<OpenMap> {
+    if (this.#open.has(name)) {
+      throw new UsageError(`the map ${name} is open: send mapOpen first, or after mapClose`)
+    }
+    const validators = keys === undefined ? {} : { keys: keyValidatorsOf(keys as JsonLine) }
+    const map = await openMap(this.#lyre, name, { memory: this.#isMemory, ...validators })
     map.on('conflict', (conflict) => {
       // Drop the event if the program reads too slowly. It still gets the warning `map-conflict`.
       if (this.#unread.isFull) return

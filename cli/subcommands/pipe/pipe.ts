@@ -53,8 +53,11 @@ Commands: {"join":"G"}  {"leave":"G"}  {"shout":"G","content":C}
           {"mapSet":"doors","key":"card/17","value":V,"expiresMs":60000}
           {"mapDelete":"doors","key":"card/9"}  {"mapClose":"doors"}
           {"mapSynced":"doors","nodes":["door-1"],"timeoutMs":5000}
+          {"mapOpen":"settings","keys":{"minutes":S}}
 C is a string, an array of strings, or {"base64":"..."} in place of a string.
 V is any JSON or {"base64":"..."}; set without "value" deletes the value.
+S is a JSON Schema, for the dashboard's forms and controls. set also takes
+"schema":S, and serve takes "arguments":{"set":[S]}.
 waitForPeers delays the next commands until N peers are there, and synced until
 all nodes have answered. Their group and timeoutMs can be left out. With
 "complete":true, peers, values and services also wait for all nodes.

@@ -8,14 +8,17 @@ import { hasOtherKey, parseJson, salvageFields } from '../../../json/json-reader
 import { MemoryLimit } from '../../../json/memory-limit.ts'
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
 import { servers, watchServers } from '../../../src/libraries/services/index.ts'
+import { SCHEMA, setWithSchema } from './given-schemas.ts'
 import { IncomingCalls, SERVER_COMMANDS } from './incoming-calls.ts'
 import { MAP_COMMANDS, PipeMaps } from './maps.ts'
 import { CALLER_COMMANDS, OutgoingCalls, type ProgramOutput } from './outgoing-calls.ts'
 import { PROBLEM_COMMANDS, report } from './problem-reports.ts'
 import { QUERY_COMMANDS, Queries } from './queries.ts'
 
+const { set: SET } = NODE_COMMANDS
 const COMMANDS = {
   ...NODE_COMMANDS,
+  set: { ...SET, optional: { ...SET?.optional, schema: SCHEMA } },
   ...QUERY_COMMANDS,
   ...CALLER_COMMANDS,
   ...SERVER_COMMANDS,
@@ -114,6 +117,8 @@ export class PipeSession {
     if (verb === 'services') this.#unwatch ??= this.#watchServers()
     if (Object.hasOwn(QUERY_COMMANDS, verb)) return this.#queries.run(command)
     switch (verb) {
+      case 'set':
+        return void setWithSchema(this.#lyre, fields)
       case 'call':
         return this.#outgoing.call(fields)
       case 'cancel':
