@@ -11,6 +11,7 @@ import {
 } from '../../src/node/values/key-schemas.ts'
 import type { ValueOptions } from '../../src/node/values/values.ts'
 import { type JoinedTab, valueToJson } from './browser-lyre.ts'
+import { callsOf } from './tab-calls.ts'
 
 /** The result of typedValues(). Its methods are those of the tab, for keys with a validator. */
 export interface BrowserValues<Keys> extends Pick<TypedValues<Keys>, 'values'> {
@@ -57,6 +58,9 @@ function createValues(lyre: JoinedTab, validators: KeyValidators): object {
       if (value === undefined) validators.checkKey(key)
       else if (value instanceof Uint8Array) validators.check(key, value)
       else validators.check(key, JSON.parse(JSON.stringify(valueToJson(value))))
+      for (const name of validators.patterns) {
+        callsOf.get(lyre)?.describeValue(name, validators.declaredFor(name))
+      }
       await lyre.set(key, value, options)
     },
     on(...given: Parameters<ValidatedValues['on']>): object {

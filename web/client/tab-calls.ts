@@ -3,6 +3,8 @@
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { CallSite } from '../../src/base/call-site.ts'
 import { closable } from '../../src/base/closable.ts'
+import { jsonSchemaOf } from '../../src/base/json-schema.ts'
+import type { StandardSchema } from '../../src/base/standard-schema.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 import type { UseOptions } from '../../src/libraries/services/client.ts'
 import { CallError, slowValidator, withOrigin } from '../../src/libraries/services/errors.ts'
@@ -43,6 +45,7 @@ export class TabCalls {
   readonly #request: (command: TabLine) => Promise<unknown>
   readonly #serverNow: () => Promise<number>
   readonly #served = new Map<string, ServedService>()
+  readonly #valueValidators = new Map<string, StandardSchema | undefined>()
 
   /** @param serverNow the server's time, once it is known. It may be behind, but is never ahead. */
   constructor(request: (command: TabLine) => Promise<unknown>, serverNow: () => Promise<number>) {
@@ -98,6 +101,22 @@ export class TabCalls {
   /** Registers all services of this tab with its new node on the server. */
   announceAll(): void {
     for (const served of this.#served.values()) this.#announce(served)
+    for (const [name, validator] of this.#valueValidators) void this.#describe({ name }, validator)
+  }
+
+  /** Describes a key or a pattern of values, whose validator may name a method of this tab. */
+  describeValue(name: string, validator: StandardSchema | undefined): void {
+    if (this.#valueValidators.get(name) === validator) return
+    this.#valueValidators.set(name, validator)
+    void this.#describe({ name }, validator)
+  }
+
+  /** A command of its own, because an older server refuses it, and the tab works without it. */
+  async #describe(names: object, validator: StandardSchema | undefined): Promise<void> {
+    try {
+      const schema = JSON.stringify(jsonSchemaOf(validator))
+      if (schema) await this.#request({ describe: { ...names, schema } })
+    } catch {}
   }
 
   #announce(served: ServedService): void {
@@ -108,6 +127,9 @@ export class TabCalls {
       { oneAtATime: optionsOf(service, method).oneAtATime },
     ])
     void this.#request({ serve: { name, methods: Object.fromEntries(methods), isExact } })
+    for (const method in service.methods) {
+      void this.#describe({ service: name, name: method }, optionsOf(service, method).arguments)
+    }
   }
 
   /** If arguments or a result cannot be sent, the caller gets the reason. */

@@ -63,6 +63,11 @@ export const TAB_COMMANDS: Readonly<Record<string, Shape>> = {
       serve: objectOf({ needed: { name: NAME, methods: METHODS }, optional: { isExact: BOOLEAN } }),
     },
   },
+  describe: {
+    needed: {
+      describe: objectOf({ needed: { name: NAME, schema: TEXT }, optional: { service: NAME } }),
+    },
+  },
   catchUp: { needed: { catchUp: TRUE } },
   withdraw: { needed: { withdraw: NAME } },
   ...OPERATION_COMMANDS,

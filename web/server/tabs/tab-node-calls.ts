@@ -24,6 +24,7 @@ import { excessOf } from '../../../src/libraries/services/json-guard.ts'
 import { type BridgedCall, CallBridge, type CallStep } from '../../shared/call-bridge.ts'
 import { errorToData } from '../../shared/json-encoding.ts'
 import type { TabLine } from '../../shared/tab-protocol.ts'
+import { TabDescription, type TabSchema } from './tab-description.ts'
 
 type AnyMethods = Record<string, (...args: readonly unknown[]) => unknown>
 
@@ -42,11 +43,13 @@ export class TabNodeCalls {
   readonly #clock: NodeClock
   readonly #bridge: CallBridge
   readonly #served = new Map<unknown, Serving>()
+  readonly #description: TabDescription
   #memoryBytes = 0
 
   constructor(lyre: Lyre, clock: NodeClock, send: (line: TabLine) => void) {
     this.#lyre = lyre
     this.#clock = clock
+    this.#description = new TabDescription(lyre)
     this.#bridge = new CallBridge({
       send: (call) => send({ call }),
       run: (call, signal, ended) => this.#callInTime(call, signal, ended),
@@ -56,12 +59,14 @@ export class TabNodeCalls {
   }
 
   /** @returns whether the command is about calls. */
-  run({ call, serve: served, withdraw }: TabLine): boolean {
+  run({ call, serve: served, describe, withdraw }: TabLine): boolean {
     if (call !== undefined) this.#handleStep(call as CallStep)
     else if (served !== undefined) this.#serve(served as AnyService)
+    else if (describe !== undefined) this.#description.add(describe as TabSchema)
     else if (withdraw !== undefined) {
       this.#served.get(withdraw)?.stop()
       this.#served.delete(withdraw)
+      this.#description.withdraw(withdraw)
     } else return false
     return true
   }
