@@ -10,7 +10,7 @@ type Arguments = readonly ControlValue[]
 /** Controls share the ids of a tab's calls with the Operate view, which counts from 1. */
 let lastId = 2 ** 30
 
-const UNCERTAIN = 'It may have acted or not.'
+const UNANSWERED = 'The device did not answer. It may have acted or not.'
 
 export class ControlCalls {
   /** The arguments of the latest input, until its call has ended. */
@@ -36,7 +36,8 @@ export class ControlCalls {
     while (this.wanted !== undefined) {
       const sent: Arguments = this.wanted
       this.failure = await this.#call(target, sent).then(() => undefined, explain)
-      if (this.wanted?.[0] === sent[0]) this.wanted = undefined
+      // After a lost connection, the waiting input could arrive when it is long out of date.
+      if (this.failure === UNANSWERED || this.wanted?.[0] === sent[0]) this.wanted = undefined
     }
     this.openId = undefined
     this.#update()
@@ -62,8 +63,7 @@ export class ControlCalls {
 
 /** Reads fields and not classes, because the errors come from another script. */
 function explain(error: Error & { code?: string; reason?: string }): string {
-  if (error.name === 'NetworkError') return `The connection to the device was lost. ${UNCERTAIN}`
-  if (error.code === 'exit' || error.code === 'cancelled')
-    return `The device did not answer. ${UNCERTAIN}`
-  return `Failed: ${error.reason ?? error.message}`
+  const { name, code, message, reason = message } = error
+  if (name === 'NetworkError' || code === 'exit' || code === 'cancelled') return UNANSWERED
+  return `Failed: ${reason}`
 }

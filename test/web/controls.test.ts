@@ -1,0 +1,130 @@
+/** Which controls the cards get, and how a control makes its calls. */
+
+import t from 'tap'
+import * as z from 'zod'
+import { NetworkError, typedValues } from '../../src/index.ts'
+import { defineService, serve } from '../../src/libraries/services/index.ts'
+import { ControlCalls } from '../../web/page/controls/control-calls.ts'
+import { OwnCaller, PageCalls } from '../../web/server/operations/page-calls.ts'
+import { LiveView } from '../../web/server/view-models/live-view.ts'
+import { TABLE_START } from '../../web/shared/values.ts'
+import { simulatedDevices } from '../support/devices.ts'
+import { startNodes } from '../support/simulation.ts'
+
+const call = 'room.set'
+const ROOM = defineService('room')
+
+function watch(t, simulation, host) {
+  const view = new LiveView(host)
+  t.teardown(() => view.close())
+  return async () => {
+    view.viewModel({ table: TABLE_START })
+    await simulation.run(1_000)
+    return view.viewModel({ table: TABLE_START })
+  }
+}
+
+async function start(t) {
+  const { simulation, nodes } = await startNodes(t, { name: 'host' }, { name: 'ada' })
+  const [host, ada] = nodes
+  serve(ada, ROOM, { set() {} })
+  return { simulation, host, ada, look: watch(t, simulation, host) }
+}
+
+function inputsOf({ controls }) {
+  return Object.fromEntries(controls.map(({ key, input }) => [key, input]))
+}
+
+t.test('validators that name a method give controls, which outlast their node', async (t) => {
+  const { simulation, host, ada, look } = await start(t)
+  const keys = {
+    'lock/*': z.boolean().meta({ call }),
+    volume: z.number().positive().max(1).meta({ call }),
+    count: z.int().min(0).max(9_999).meta({ call }),
+    sound: z.enum(['rain']).meta({ call }),
+    sign: z.object({ text: z.string().meta({ call }) }),
+    list: z.array(z.number()).meta({ call }),
+  }
+  typedValues(host, keys)
+  typedValues(ada, keys).set('lock/1', true)
+  ada.set('sign', { text: 'hello' })
+  const model = await look()
+  t.same(inputsOf(model), {
+    'lock/1': { kind: 'switch' },
+    volume: { kind: 'slider', min: 0.01, max: 1, step: 0.01 },
+    count: { kind: 'number', min: 0, max: 9_999, step: 1 },
+    sound: { kind: 'choice', options: [{ value: 'rain', title: 'rain' }] },
+    'sign.text': { kind: 'text' },
+  })
+  t.same(new Set(model.controls.map(({ node }) => node)), new Set([ada.uuid]))
+  t.same(model.controls[0].target, { service: 'room', method: 'set' })
+
+  await simulation.runUntil(ada.stop())
+  t.same(Object.keys(inputsOf(await look())), ['lock/1', 'sign.text'])
+})
+
+t.test('valid hints for Home Assistant give controls, until they are withdrawn', async (t) => {
+  const { ada, look } = await start(t)
+  ada.set('lamp', { level: 5 })
+  ada.set('homeassistant/lamp/level', { platform: 'number', call })
+  ada.set('homeassistant/on', { call })
+  ada.set('homeassistant/ring', { platform: 'button', call })
+  ada.set('homeassistant/wrong', { platform: 'number', call, min: 'low' })
+  t.same(inputsOf(await look()), {
+    'lamp.level': { kind: 'slider', min: 0, max: 100, step: 1 },
+    on: { kind: 'switch' },
+    ring: { kind: 'button' },
+  })
+  ada.set('homeassistant/on', false)
+  t.same(Object.keys(inputsOf(await look())), ['lamp.level', 'ring'])
+})
+
+t.test('rows have the title and unit of their validator, and a hint wins', async (t) => {
+  const { host, look } = await start(t)
+  typedValues(host, { air: z.number().meta({ title: 'Air', unit: '°C' }) }).set('air', 20)
+  t.match((await look()).table.rows, [{ title: 'Air', unit: '°C' }])
+  host.set('homeassistant/air', { unit_of_measurement: 'K' })
+  t.match((await look()).table.rows, [{ title: 'Air', unit: 'K' }])
+})
+
+t.test('on a device, controls have the rights of a tab, and calls share a node', async (t) => {
+  const { simulation } = await startNodes(t, { name: 'stranger' })
+  const network = await simulatedDevices(simulation)
+  network.allow('tab', 'call', call)
+  const host = network.node('laptop')
+  await simulation.runUntil(host.start())
+  serve(host, ROOM, { set() {}, open() {} })
+  host.set('homeassistant/light', { call })
+  host.set('homeassistant/safe', { call: 'room.open' })
+  const { controls } = await watch(t, simulation, host)()
+  t.match(controls, [{ isAllowed: true }, { isAllowed: false }])
+
+  let enterCount = 0
+  host.on('enter', () => enterCount++)
+  const calls = new PageCalls(host, new OwnCaller(host))
+  for (const id of [1, 2])
+    await simulation.runUntil(calls.invoke({ id, ...controls[0].target, args: [] }))
+  await simulation.run(62_000)
+  t.equal(enterCount, 1)
+  t.same(host.peers(), [])
+})
+
+/** Gives all inputs while the first call is open. */
+async function drag(values, error?: Error) {
+  const sent = []
+  const request = async ({ invoke }) => {
+    sent.push(...invoke.args)
+    if (error) throw error
+    return { step: 'result' }
+  }
+  const calls = new ControlCalls(request, () => {})
+  await Promise.all(values.map((value) => calls.send({ service: 'room', method: 'set' }, [value])))
+  return [sent, calls.failure]
+}
+
+t.test('only the latest input waits behind an open call', async (t) => {
+  t.same(await drag([1, 2, 3, 4]), [['1', '4'], undefined])
+  t.same(await drag(['1', '1']), [['"1"'], undefined])
+  t.same(await drag([1, 2], new Error('jammed')), [['1', '2'], 'Failed: jammed'])
+  t.same((await drag([1, 2], new NetworkError('lost')))[0], ['1'])
+})
