@@ -8,7 +8,7 @@ import { limitKeys, pumpService, valueKeys, voters } from './shared.ts'
 const lyre = await startLyre()
 const live = typedValues(lyre, valueKeys)
 const pump = use(lyre, pumpService, { timeoutMs: 2_000 })
-const limits = await openMap(lyre, 'limits', { keys: limitKeys })
+const limits = await openMap(lyre, 'limits', { keys: limitKeys, defaults: true })
 
 /** The median of the fresh readings, so that one broken sensor of three cannot cause a flood. */
 function moisture() {
@@ -22,7 +22,8 @@ function lead({ term, signal, isLeader }: Leadership) {
   let isDry = false
   async function decide() {
     const percent = moisture()
-    const [dry, wet] = [limits.get('dry') ?? 35, limits.get('wet') ?? 60]
+    const dry = limits.get('dry')
+    const wet = limits.get('wet')
     isDry = percent !== undefined && percent < (isDry ? Math.max(dry, wet) : dry)
     if (isDry && isLeader()) await pump.water(term)
   }

@@ -5,7 +5,8 @@ import { valueKeys } from './shared.ts'
 export interface Hardware {
   /** The moisture of the soil, from 0 to 100. */
   readMoisture(): Promise<number>
-  switchPump(isOn: boolean): void
+  /** @param flow in percent. */
+  switchPump(isOn: boolean, flow?: number): void
 }
 
 export function connectHardware(lyre: Lyre): Hardware {
@@ -18,7 +19,8 @@ export function connectHardware(lyre: Lyre): Hardware {
   return {
     async readMoisture() {
       const isWatered = live.values('watering').some(({ value }) => value === 1)
-      const [target, ms] = isWatered ? [100, dryingMs / 3] : [0, dryingMs]
+      const flow = live.values('flow')[0]?.value ?? 100
+      const [target, ms] = isWatered ? [100, (dryingMs / 3) * (100 / flow)] : [0, dryingMs]
       percent = target + (percent - target) * Math.exp((readAt - lyre.clock.now()) / ms)
       readAt = lyre.clock.now()
       return Math.round(percent * 10) / 10

@@ -7,7 +7,6 @@ import { type Reading, valueKeys } from './shared.ts'
 const lyre = await startLyre()
 const { readMoisture } = connectHardware(lyre)
 const live = typedValues(lyre, valueKeys)
-live.set('homeassistant/moisture', { unit_of_measurement: '%' }) // the dashboard shows this unit
 void lyre.every(1_000, async () => live.set('moisture', await readMoisture()))
 
 let feed: Feed<Reading> | undefined

@@ -6,7 +6,7 @@ import { heaterService, settingKeys, valueKeys } from './shared.ts'
 
 const lyre = await startLyre({ want: ['temperature'] })
 const live = typedValues(lyre, valueKeys)
-const settings = await openMap(lyre, 'settings', { keys: settingKeys })
+const settings = await openMap(lyre, 'settings', { keys: settingKeys, defaults: true })
 let isEnabled = true
 let isHeating = false
 
@@ -16,7 +16,7 @@ function switchRelay(isOn: boolean) {
 }
 
 function regulate() {
-  const target = settings.get('target') ?? 20
+  const target = settings.get('target')
   const fresh = live.values('temperature').filter(({ ageMs }) => ageMs < 5_000)
   const shouldHeat = isEnabled && fresh.some(({ value }) => value < target)
   if (shouldHeat !== isHeating) switchRelay(shouldHeat)
