@@ -16,9 +16,11 @@ import { chromium, type Page } from 'playwright-core'
 const LYRE = fileURLToPath(new URL('../../dist/src/cli/main.js', import.meta.url))
 const GREENHOUSE = fileURLToPath(new URL('../../examples/greenhouse', import.meta.url))
 const FILE = fileURLToPath(new URL('../../docs/page.png', import.meta.url))
-const VIEWPORT = { width: 1_360, height: 760 }
+const VIEWPORT = { width: 1_360, height: 820 }
 /** The time that the lines on the cards show. */
 const SPAN_MS = 60_000
+/** The dashboard may open long before the programs are built and started. */
+const TIMEOUT_MS = 300_000
 /** It is killed, so that the page has something to report. */
 const VICTIM = 'logger'
 
@@ -34,9 +36,11 @@ async function showOverview(page: Page, demo: Writable): Promise<void> {
   await page.getByRole('button', { name: 'Events' }).click()
   // A click on the background takes the focus and the pointer away.
   await page.mouse.click(0, 0)
+  await page.getByText('leads gardener').waitFor()
+  await page.getByRole('slider').waitFor()
   await page.waitForTimeout(SPAN_MS)
   demo.write(`off ${VICTIM}\n`)
-  await page.getByText(/lost 1\d s ago/).waitFor()
+  await page.getByText(/lost \d\d s ago/).waitFor()
 }
 
 /** @throws Error if the page shows the name or a folder of this machine. */
@@ -65,6 +69,7 @@ try {
   const url = await readUrl(demo.stdout)
   demo.stdout.resume()
   const page = await browser.newPage({ viewport: VIEWPORT, locale: 'en-GB', timezoneId: 'UTC' })
+  page.setDefaultTimeout(TIMEOUT_MS)
   await page.goto(url)
   await showOverview(page, demo.stdin)
   await checkAnonymous(page)
