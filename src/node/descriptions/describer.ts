@@ -1,5 +1,5 @@
 // Sends the description of this node to the peers that ask for it.
-// Spec: descriptions.md 1.
+// Spec: descriptions.md.
 
 import { isEqual, type Uuid } from '../../../protocol/base/bytes.ts'
 import { channelOfGroup, groupOfChannel } from '../../../protocol/channels/channels.ts'

@@ -1,5 +1,5 @@
 // Asks all peers for their descriptions, and keeps these current.
-// Spec: descriptions.md 1.
+// Spec: descriptions.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'

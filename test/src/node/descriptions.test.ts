@@ -17,7 +17,7 @@ const convertedBy = (input) => ({
   },
 })
 
-t.test('a node converts once, and only when asked (descriptions.md 1.1, 1.3)', async (t) => {
+t.test('a node converts once, and only when asked', async (t) => {
   const { simulation, nodes } = await startNodes(t, {}, {})
   const [lamp, asker] = nodes
   let count = 0
@@ -34,7 +34,7 @@ t.test('a node converts once, and only when asked (descriptions.md 1.1, 1.3)', a
   }
 })
 
-t.test('a description follows what its node has open (descriptions.md 1.2, 1.4)', async (t) => {
+t.test('a description follows what its node has open', async (t) => {
   const { simulation, nodes } = await startNodes(t, {}, {})
   const [lamp, asker] = nodes
   const watch = watchDescriptions(asker)
