@@ -7,11 +7,11 @@
 const ORDER = {
   '': 'protocol < src < project < json, sim < web < cli < test < tools',
   'protocol/':
-    'base < zre < zmtp, channels, feeds, files, leaders, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
+    'base < zre < zmtp, channels, descriptions, feeds, files, leaders, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
   'src/': 'errors.ts + base + host < node < libraries < create.ts < index.ts',
   'src/host/': 'host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
-    'reporting < lifecycle < security < transport < discovery < channels < log, values < status < *.ts + devices < collector, pairing, prometheus',
+    'reporting < lifecycle < security < transport < discovery < channels < descriptions, log, values < status < *.ts + devices < collector, pairing, prometheus',
   'sim/':
     'world < devices.ts + simulation-loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
@@ -36,6 +36,9 @@ const PROGRAM_ENTRIES = 'sim/scenarios/files/lyre-entry-points.ts'
 /** The options of a node with their flags and variables. */
 const TEXT_OPTIONS = 'src/node/flag-options.ts'
 
+/** Reads a JSON Schema, so that the command shows the same fields as the dashboard. */
+const FIELDS = 'protocol/descriptions/fields.ts'
+
 /** Of Lyre, these folders import only their own files and what is listed. */
 const IMPORTS_ONLY = {
   'src/host/system/': 'src/host/host.ts src/host/socket-host.ts src/errors.ts src/host/disk/',
@@ -51,7 +54,7 @@ const IMPORTS_ONLY = {
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
   [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/reporting/ src/node/security/ sim/scenarios/files/`,
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} project/ json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
+  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} project/ json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
   'cli/shared/': `src/index.ts ${TEXT_OPTIONS} project/ json/ cli/terminal/`,
   'cli/terminal/': 'src/index.ts json/',
   'test/protocol/': 'protocol/ test/',
