@@ -6,14 +6,24 @@ const LISTED_MAX = 8
 /** The end of a message about an unknown name. @param noun such as `option`. */
 export function suggestName(given: string, names: readonly string[], noun: string): string {
   if (names.length === 1) return `the only ${noun} is ${names[0]}`
-  const ranked = names
+  const best = similarNames(given, names)
+  if (best.length > 0) return `did you mean ${best.join(' or ')}?`
+  if (names.length <= LISTED_MAX) return `the ${noun}s are ${names.join(', ')}`
+  return `the nearest ${noun} is ${rank(given, names)[0]?.name}`
+}
+
+/** The names of which `given` is most likely a misspelling, if any. */
+export function similarNames(given: string, names: readonly string[]): string[] {
+  const near = rank(given, names)
+    .filter(({ distance }) => distance <= 1 / 3)
+    .slice(0, 3)
+  return near.filter(({ distance }) => distance === near[0]?.distance).map(({ name }) => name)
+}
+
+function rank(given: string, names: readonly string[]): { name: string; distance: number }[] {
+  return names
     .map((name) => ({ name, distance: distanceOf(given.toLowerCase(), name.toLowerCase()) }))
     .sort((one, other) => one.distance - other.distance)
-  const near = ranked.filter(({ distance }) => distance <= 1 / 3).slice(0, 3)
-  const best = near.filter(({ distance }) => distance === near[0]?.distance)
-  if (best.length > 0) return `did you mean ${best.map(({ name }) => name).join(' or ')}?`
-  if (names.length <= LISTED_MAX) return `the ${noun}s are ${names.join(', ')}`
-  return `the nearest ${noun} is ${ranked[0]?.name}`
 }
 
 /** The fraction of letters that differ, from 0 to 1. It is capped if one word contains the other, as `beaconPort` contains `port`. */

@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander'
 import type { JsonLine } from '../../../json/event-lines.ts'
+import { checkWrites } from '../../../json/map-checks.ts'
 import { UsageError } from '../../../src/index.ts'
 import {
   type MapEntry,
@@ -30,8 +31,6 @@ export interface WriteSettings extends SearchSettings {
 export type Write = Pick<MapEntry, 'key' | 'value' | 'expiresInMs'>
 
 const TIMEOUT_MS = 30_000
-/** Timeout for validation. It is short, because a holder answers from memory. */
-const CHECK_MS = 10_000
 
 export const ENDING = `It ends with 0 when all present holders have the change on their disks, or all
 that --confirm names. The others get it from the first holder that they meet.`
@@ -90,13 +89,14 @@ export async function readText(
 
 /** Asks the holders to validate the values, and prints any refusal. @returns whether to write them. */
 export async function isAccepted(
-  { signal, warn, printError }: Visit,
+  { lyre, signal, warn, printError }: Visit,
   map: SharedMap,
   writes: readonly Write[],
   { force }: WriteSettings,
 ): Promise<boolean> {
   const values = writes.filter(({ value }) => value !== undefined)
-  const { refusals, unknown } = await map.check(values, { timeoutMs: CHECK_MS, signal })
+  const { refusals, unknown, unused } = await checkWrites(lyre, map, values, signal)
+  for (const warning of unused) warn(sanitize(warning))
   if (unknown.length > 0) {
     const why = 'their Lyre is older, or they have not answered'
     warn(sanitize(`cannot ask whether ${listNames(unknown)} would accept this, because ${why}`))

@@ -107,6 +107,18 @@ t.test('a value that a holder would hide is written only with --force', async (t
   t.match(await map('set doors mode Locked --force'), { code: 0, errors: 'door-2 would ignore' })
 })
 
+t.test('a key that no program uses is written with a warning and a suggestion', async (t) => {
+  const { hold, map } = await simulate(t)
+  await hold('room', { keys: { minutes: z.number(), 'team/*': z.date() } }, 'game')
+  const typo = { code: 0, errors: 'the key minuts: did you mean minutes?' }
+  t.match(await map('set game minuts 5'), typo)
+  t.match(await map('set game fog 5'), { errors: 'uses the key fog: the keys are minutes, team/*' })
+
+  await hold('nas', {}, 'game')
+  t.match(await map('set game fog 5'), { errors: /^$/ }, 'a holder without keys may use any')
+  t.match(await map('set game minuts 5'), typo)
+})
+
 t.test('the JSON of get is read back unchanged, for one key and for a whole map', async (t) => {
   const { run, hold, map, door } = await simulate(t)
   const copy = await hold('nas', {}, 'copy')
