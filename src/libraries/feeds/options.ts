@@ -101,12 +101,21 @@ export interface ReadSettings extends Omit<ReadOptions, 'from'> {
   readonly from: 'start' | 'now' | EntryId | undefined
   /** See `ARCHIVE_OPTIONS`. */
   readonly isArchive: boolean
+  /** See `tailOptions()`. */
+  readonly tailCount: number | undefined
 }
 
 const IS_ARCHIVE = Symbol('isArchive')
 
 /** Marks the read() of saveFeed(), which also takes entries that earlier readers have handled. */
 export const ARCHIVE_OPTIONS: object = { [IS_ARCHIVE]: true }
+
+const TAIL_COUNT = Symbol('tailCount')
+
+/** Makes read() peek at the last entries of each log, also at those for other readers. */
+export function tailOptions(count: number): object {
+  return { peek: true, [TAIL_COUNT]: count }
+}
 
 /** @throws UsageError if an option of read() is wrong. */
 export function readSettingsOf(lyre: Lyre, options: ReadOptions): ReadSettings {
@@ -132,6 +141,7 @@ export function readSettingsOf(lyre: Lyre, options: ReadOptions): ReadSettings {
     signal: checkSignal(options.signal),
     peek,
     isArchive,
+    tailCount: TAIL_COUNT in options ? Number(options[TAIL_COUNT]) : undefined,
     revoked,
     orderWaitMs,
     idleMs,

@@ -30,7 +30,7 @@ import { Pulling } from './fetch-driver.ts'
 import { formatId, type ReadSettings, valueOfEntry } from './options.ts'
 import type { PositionFile } from './position-file.ts'
 import { type EarlierProgress, Predecessors } from './predecessors.ts'
-import { Seeking } from './start-position.ts'
+import { Seeking, skipToTail } from './start-position.ts'
 import type { FeedEntry, FeedGap, FeedWithheld } from './types.ts'
 import { WithheldEntries } from './withheld-entries.ts'
 
@@ -66,6 +66,7 @@ export class Reading {
   readonly #calls: CallStore
   readonly #idleMs: number
   readonly #showsRevoked: boolean
+  readonly #isTail: boolean
   readonly #withheld: WithheldEntries
   /** Entries for this reader that were skipped as expired or unreadable. They are still reported as fetched. */
   readonly #useless = new WeakMap<RemoteLog, readonly Range[]>()
@@ -88,6 +89,7 @@ export class Reading {
       from,
       peek,
       isArchive,
+      tailCount,
       revoked,
       orderWaitMs,
       idleMs = Number.POSITIVE_INFINITY,
@@ -106,6 +108,7 @@ export class Reading {
     this.#calls = handlers.calls()
     this.#idleMs = idleMs
     this.#showsRevoked = revoked === 'show'
+    this.#isTail = tailCount !== undefined
     this.#withheld = new WithheldEntries(context, {
       isPeek: peek === true,
       isBusy: () => this.pulling.puller.isBusy(clock.uptime()),
@@ -136,6 +139,7 @@ export class Reading {
     this.pulling.onHave = (have, { uuid, isTransient }) => {
       this.#unheard.delete(uuid)
       this.#seeking.handleHave(have)
+      if (tailCount !== undefined) skipToTail(position, have, tailCount)
       for (const { origin, isOwn } of have.logs) {
         if (isTransient && isOwn) this.#transient.set(origin, true)
       }
@@ -358,7 +362,7 @@ export class Reading {
     if (isOlder(batch, arrivedAt, this.#seeking.startAt)) return false
     if (to === undefined) return !rangeAt(former, number)
     const { links, authority } = this.#context
-    if (to === links.self.name) return true
+    if (to === links.self.name || this.#isTail) return true
 
     // Only a peek gets the entries for others, because any other reader may carry them out.
     const isAudit = this.#showsRevoked && this.#file === undefined

@@ -76,3 +76,22 @@ export class Seeking {
     }
   }
 }
+
+/** Skips all entries of the announced logs except the last `count` of each. */
+export function skipToTail(position: Position, { logs }: Have, count: number): void {
+  for (const { origin, epochRanges, ranges } of logs) {
+    const tip = epochRanges.at(-1) as EpochRange
+    // Numbers may have holes, so this counts the entries that the log has.
+    let first = tip.last + 1
+    let left = count
+    for (const range of ranges.toReversed()) {
+      if (left === 0) break
+      first = Math.max(range.first, range.last - left + 1)
+      left -= range.last - first + 1
+    }
+    if (left > 0) continue
+
+    const finish = position.open(origin, epochRanges, tip)
+    for (const range of upTo(first - 1)) finish(range, true)
+  }
+}
