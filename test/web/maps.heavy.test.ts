@@ -1,6 +1,7 @@
 /** Maps in a tab. The client runs in Node.js here, beside a real server. */
 
 import t from 'tap'
+import { z } from 'zod'
 import { Simulation } from '../../sim/index.ts'
 import { join, openMap } from '../../web/client/index.ts'
 import { serveWeb } from '../../web/server/index.ts'
@@ -18,10 +19,10 @@ const NUMBER = {
   },
 } as const
 
-async function start(t, options = {}) {
+async function start(t, options = {}, mapOptions = {}) {
   const beaconPort = await freePort()
   const [{ lyre }] = await createNodes(t, ['host'], { beaconPort })
-  const door = await startHolder(t, beaconPort)
+  const door = await startHolder(t, beaconPort, 'doors', mapOptions)
   await door.set('limit', 20)
   await lyre.waitForPeers(1)
   pretendBrowser(t, await serveWeb(lyre, { port: 0, ...options }))
@@ -94,6 +95,26 @@ t.test('validators hide and refuse values in a tab', async (t) => {
   await t.rejects(map.set('limit', '30'), /no number/)
   await Promise.all([changeOf(map, 'limit', undefined), door.set('limit', 'high')])
   t.same([map.entries(), warnings], [[], ['map-invalid']])
+})
+
+t.test('a tab asks the holders with check(), while its set() does not', async (t) => {
+  const { door, tab } = await start(t, {}, { keys: { limit: NUMBER } })
+  const map = await openMap(tab, 'doors')
+  t.strictSame(await map.check([{ key: 'limit', value: 5 }]), { refusals: [], unknown: [] })
+  const { refusals } = await map.check([{ key: 'limit', value: 'high' }])
+  t.match(refusals, [{ node: 'door', key: 'limit', reason: /no number/ }])
+  t.equal(door.get('limit'), 20)
+  await map.set('limit', 'high')
+  t.equal(door.get('limit'), undefined)
+})
+
+t.test('a tab with the option defaults gets them for unset and deleted keys', async (t) => {
+  const { door, tab } = await start(t)
+  const keys = { limit: z.number().default(5), mode: z.string().default('open') }
+  const map = await openMap(tab, 'doors', { keys, defaults: true })
+  t.strictSame([map.get('limit'), map.get('mode')], [20, 'open'])
+  t.match(await changeOf(map, 'mode', 'open'), { isDefault: true })
+  await Promise.all([changeOf(map, 'limit', 5), door.delete('limit')])
 })
 
 t.test('a server with readOnly refuses changes, also from a changed client', async (t) => {

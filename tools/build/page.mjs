@@ -70,6 +70,7 @@ function buildPage() {
     '/lyre/page.js': bundle({ entryPoints: ['web/page/main.tsx'], format: 'esm' }),
     '/lyre/plot.js': bundle({ entryPoints: ['web/page/values/chart.ts'], format: 'esm' }),
     '/lyre/log.js': bundle({ entryPoints: ['web/page/log/log-view.tsx'], format: 'esm' }),
+    '/lyre/calls.js': bundle({ entryPoints: ['web/page/operations/services.tsx'], format: 'esm' }),
     '/lyre/maps.js': bundle({ entryPoints: ['web/page/operations/map-view.tsx'], format: 'esm' }),
     '/lyre/controls.js': bundle({
       entryPoints: ['web/page/controls/controls-view.tsx'],

@@ -6,13 +6,16 @@ import { type Subscription, subscription } from '../../src/base/closable.ts'
 import { SerialQueue } from '../../src/base/serial-queue.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
+import { Defaults } from '../../src/libraries/maps/defaults.ts'
 import { MapError, MapTimeoutError } from '../../src/libraries/maps/errors.ts'
 import type {
+  MapCheck,
   MapEntry,
   MapOptions,
   MapSetOptions,
   MapStatus,
   MapSyncOptions,
+  MapWaitOptions,
   SharedMap,
 } from '../../src/libraries/maps/types.ts'
 import { type KeySchemas, KeyValidators } from '../../src/node/values/key-schemas.ts'
@@ -29,31 +32,51 @@ const WAIT_MS = 30_000
  * A map in a tab. It has no disk, so its writes resolve when a holder (a node that stores the map) has saved them. It closes when the tab
  * stops.
  */
-export interface BrowserMap<Keys extends KeySchemas = KeySchemas>
-  extends Pick<
-    SharedMap<Keys>,
+export interface BrowserMap<
+  Keys extends KeySchemas = KeySchemas,
+  HasDefaults extends boolean = false,
+> extends Pick<
+    SharedMap<Keys, HasDefaults>,
     'name' | 'get' | 'entries' | 'watch' | 'set' | 'update' | 'delete' | 'status' | 'close'
   > {
+  /** Asks the present holders whether their validators accept values. It writes nothing. */
+  check(
+    entries: readonly Pick<MapEntry, 'key' | 'value'>[],
+    options?: Pick<MapWaitOptions, 'timeoutMs'>,
+  ): Promise<MapCheck>
   /** Resolves when the named holders, or all present ones, have the writes on their disks. @throws MapTimeoutError */
   synced(options?: Pick<MapSyncOptions, 'nodes' | 'timeoutMs'>): Promise<void>
 }
 
+/** Opens a map that returns the defaults of its validators for keys without a valid value. */
+export function openMap<Keys extends KeySchemas>(
+  lyre: JoinedTab,
+  name: string,
+  options: { readonly keys: Keys; readonly defaults: true },
+): Promise<BrowserMap<Keys, true>>
 /**
  * Opens a map in this tab. It resolves when the tab has all entries, or when the server has found no holder for three seconds:
  * `status().isCaughtUp` tells which.
  * @throws UsageError if an argument is wrong, or if the server has reached its limit of open maps.
  */
-export async function openMap<Keys extends KeySchemas = KeySchemas>(
+export function openMap<Keys extends KeySchemas = KeySchemas>(
   lyre: JoinedTab,
   name: string,
-  options: Pick<MapOptions<Keys>, 'keys'> = {},
-): Promise<BrowserMap<Keys>> {
+  options?: Pick<MapOptions<Keys>, 'keys' | 'defaults'>,
+): Promise<BrowserMap<Keys>>
+export async function openMap(
+  lyre: JoinedTab,
+  name: string,
+  options: Pick<MapOptions, 'keys' | 'defaults'> = {},
+): Promise<unknown> {
   if (!requestsOf.has(lyre))
     throw new UsageError('openMap() takes the result of join(), and a name')
-  refuseUnknownOptions('openMap() in a tab', options, { keys: true })
-  const map = new TabMap(lyre, name, options.keys && new KeyValidators(options.keys))
+  refuseUnknownOptions('openMap() in a tab', options, { keys: true, defaults: true })
+  const { keys, defaults = false } = options
+  if (defaults && !keys) throw new UsageError('defaults needs validators: add keys')
+  const map = new TabMap(lyre, name, keys && new KeyValidators(keys), defaults)
   await map.open()
-  return map as unknown as BrowserMap<Keys>
+  return map
 }
 
 interface Watcher {
@@ -67,16 +90,23 @@ class TabMap implements BrowserMap {
   readonly name: string
   readonly #lyre: JoinedTab
   readonly #validators: KeyValidators | undefined
+  readonly #defaults: Defaults | undefined
   readonly #copy: MapCopy
   readonly #watchers = new Set<Watcher>()
   readonly #updates = new SerialQueue()
   /** Why the copy is not up to date. */
   #failure: string | undefined
 
-  constructor(lyre: JoinedTab, name: string, validators: KeyValidators | undefined) {
+  constructor(
+    lyre: JoinedTab,
+    name: string,
+    validators: KeyValidators | undefined,
+    hasDefaults: boolean,
+  ) {
     this.name = name
     this.#lyre = lyre
     this.#validators = validators
+    this.#defaults = hasDefaults ? validators && new Defaults(validators) : undefined
     this.#copy = new MapCopy(name, {
       request: requestsOf.get(lyre)!,
       change: (entry) => this.#handleChange(entry),
@@ -98,13 +128,14 @@ class TabMap implements BrowserMap {
   get(key: string): unknown {
     // get('') finds nothing instead of throwing, so the empty key skips validation.
     this.#check(key === '' ? '*' : key)
-    return this.#visibleOf(this.#copy.get(key))?.value
+    return (this.#visibleOf(this.#copy.get(key)) ?? this.#defaults?.entryOf(key))?.value
   }
 
   entries(pattern = '*'): MapEntry[] {
     this.#check(pattern)
     const keys = this.#copy.keys().filter((key) => matches(pattern, key))
-    return keys.flatMap((key) => this.#visibleOf(this.#copy.get(key)) ?? [])
+    const stored = keys.flatMap((key) => this.#visibleOf(this.#copy.get(key)) ?? [])
+    return this.#defaults?.addTo(stored, pattern) ?? stored
   }
 
   watch(pattern: string, listener: (entry: MapEntry) => void): Subscription {
@@ -113,21 +144,41 @@ class TabMap implements BrowserMap {
     const watcher = { pattern, listener, shown: new Set<string>() }
     this.#watchers.add(watcher)
     for (const key of this.#copy.keys()) this.#show(watcher, this.#copy.get(key))
+    for (const entry of this.#defaults ? this.entries(pattern) : []) {
+      if (entry.isDefault) queueMicrotask(() => this.#watchers.has(watcher) && listener(entry))
+    }
     return subscription(() => this.#watchers.delete(watcher))
   }
 
   async set(key: string, value: unknown, options: MapSetOptions = {}): Promise<void> {
-    this.#checkWritable(key)
+    const entry = this.#entryToJson(key, value)
     refuseUnknownOptions('set()', options, { expiresMs: true })
+    await this.#change({ mapSet: this.name, ...entry, expiresMs: numberToJson(options.expiresMs) })
+  }
+
+  async check(
+    given: readonly Pick<MapEntry, 'key' | 'value'>[],
+    options: Pick<MapWaitOptions, 'timeoutMs'> = {},
+  ): Promise<MapCheck> {
+    refuseUnknownOptions('check() in a tab', options, { timeoutMs: true })
+    if (!Array.isArray(given)) throw new UsageError('check() takes a list of { key, value }')
+    const { timeoutMs = WAIT_MS } = options
+    const entries = given.map((entry) => this.#entryToJson(entry?.key, entry?.value))
+
+    const command = { mapCheck: this.name, entries, timeoutMs: numberToJson(timeoutMs) }
+    const late = (text: string): Error => new MapTimeoutError(text, this.status().holders)
+    return await replyWithin(this.#copy.ask<MapCheck>(command, true), timeoutMs, late)
+  }
+
+  #entryToJson(key: string, value: unknown): TabLine {
+    this.#checkWritable(key)
     if (value === undefined) throw new UsageError(`the value of ${key} is undefined: use delete()`)
     const json = valueToJson(value)
     this.#validators?.check(
       key,
       value instanceof Uint8Array ? value : JSON.parse(JSON.stringify(json)),
     )
-    const expiresMs = numberToJson(options.expiresMs)
-    const fields = { key, value: json, isBytes: isBytes(Object(value)), expiresMs }
-    await this.#change({ mapSet: this.name, ...fields })
+    return { key, value: json, isBytes: isBytes(Object(value)) }
   }
 
   /** Updates run one at a time, because the replica shows a write only after the server has confirmed it. */
@@ -223,7 +274,9 @@ class TabMap implements BrowserMap {
       const visible = this.#visibleOf(entry)
       if (visible !== undefined) watcher.shown.add(entry.key)
       else if (!watcher.shown.delete(entry.key)) return
-      watcher.listener(visible ?? { ...entry, value: undefined })
+      watcher.listener(
+        visible ?? this.#defaults?.entryOf(entry.key) ?? { ...entry, value: undefined },
+      )
     })
   }
 

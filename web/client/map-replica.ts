@@ -61,7 +61,7 @@ export class MapCopy {
   async update(waits = false): Promise<void> {
     for (let hasMore = true; hasMore && !this.#isClosed; waits = false) {
       const after = this.#cursor
-      const changes = await this.#ask<MapChanges>({ mapChanges: this.name, after, waits }, true)
+      const changes = await this.ask<MapChanges>({ mapChanges: this.name, after, waits }, true)
       // Discard this reply if a concurrent one has already moved the cursor.
       if (after !== this.#cursor || this.#isClosed) continue
       this.#take(changes)
@@ -90,7 +90,7 @@ export class MapCopy {
     const { key } = command
     const earlier = 'mapSynced' in command ? new Set(this.#written) : undefined
     if (earlier === undefined) this.#written.add(key)
-    await this.#ask(command, false).catch((error: unknown) => {
+    await this.ask(command, false).catch((error: unknown) => {
       const isConflict = error instanceof MapError && error.reason === 'conflict'
       // Ignore conflicts on keys that this tab did not write. All tabs write through one node, which reports the conflicts of them all.
       if (!isConflict || !earlier || error.keys.some((lost) => earlier.has(lost))) throw error
@@ -105,7 +105,7 @@ export class MapCopy {
    * device can offer such entries.
    */
   async fetchStranded(): Promise<MapEntry[]> {
-    return (await this.#ask<ChangedEntry[]>({ mapStranded: this.name }, true)).map(entryOf)
+    return (await this.ask<ChangedEntry[]>({ mapStranded: this.name }, true)).map(entryOf)
   }
 
   close(): void {
@@ -113,7 +113,8 @@ export class MapCopy {
     clearTimeout(this.#retry)
   }
 
-  async #ask<Result>(command: TabLine, isBackground: boolean): Promise<Result> {
+  /** Sends any command of the map. @throws the errors of the map. */
+  async ask<Result>(command: TabLine, isBackground: boolean): Promise<Result> {
     const reply = await this.#handlers.request<Result | MapRefusal>(command, isBackground)
     const { failure } = (reply ?? {}) as Partial<MapRefusal>
     if (failure === undefined) return reply as Result

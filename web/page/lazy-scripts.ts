@@ -5,9 +5,11 @@ import type * as controls from './controls/controls-view.tsx'
 import { importScript } from './import-script.ts'
 import type * as log from './log/log-view.tsx'
 import type * as maps from './operations/map-view.tsx'
+import type * as calls from './operations/services.tsx'
 import type * as chart from './values/chart.ts'
 
 interface Scripts {
+  'lyre/calls.js': typeof calls
   'lyre/controls.js': typeof controls
   'lyre/log.js': typeof log
   'lyre/maps.js': typeof maps

@@ -1,6 +1,6 @@
 // What a browser and its server exchange about maps. The browser has a copy, and asks for the changes since its last query.
 
-import type { MapEntry, MapStatus } from '../../src/libraries/maps/types.ts'
+import type { MapCheck, MapEntry, MapStatus } from '../../src/libraries/maps/types.ts'
 
 /** The position of a replica in the server's log of changes. */
 export interface MapCursor {
@@ -33,6 +33,12 @@ export interface MapRefusal {
     readonly keys?: readonly string[]
     readonly missing?: readonly string[]
   }
+}
+
+/** The reply to `{ mapCheck: NAME, entries, withKeys: true }`. */
+export interface KeysCheck extends MapCheck {
+  /** Warnings about keys that no program uses. */
+  readonly unused: readonly string[]
 }
 
 /** The reply to `{ readValue: TEXT, expires: TEXT }`: what a user has typed into the form of a map. */

@@ -5,10 +5,15 @@ import { describerOf, jsonSchemaOf, type Scope } from '../kit.ts'
 import type { MapSettings } from './options.ts'
 
 /** The keys stay in the description until the map closes. */
-export function describeMap(scope: Scope, map: string, { validators }: MapSettings): void {
+export function describeMap(
+  scope: Scope,
+  map: string,
+  { validators, defaults }: MapSettings,
+): void {
   if (validators === undefined) return
   const describe = (key: string): SettingDescription => {
-    return { map, key, schema: jsonSchemaOf(validators.declaredFor(key)) }
+    const schema = jsonSchemaOf(validators.declaredFor(key))
+    return { map, key, schema, default: defaults?.entryOf(key)?.value }
   }
   const describer = describerOf(scope.lyre)
   describer?.set(`map ${map}`, () => ({ settings: validators.patterns.map(describe) }))

@@ -2,6 +2,7 @@
 
 import type { Invocation, ServiceNode, ServiceRow } from '../../shared/operations.ts'
 import { inOrder } from '../text-formatting.ts'
+import type { DescribedArguments } from './described-arguments.ts'
 
 export type CallRequest = Omit<Invocation, 'id' | 'isConfirmed'>
 export type ChosenNode = Pick<ServiceNode, 'uuid' | 'name'>
@@ -13,6 +14,8 @@ export class CallForm {
   node: ChosenNode | null | undefined
   method: string | undefined
   args: readonly string[] = ['']
+  /** Takes the place of `args` if the method is described. */
+  described: DescribedArguments | undefined
   /** Whether another node shared the chosen node's name when it was last present. If so, a namesake is not taken as its restart. */
   #hadTwin = false
 
@@ -26,12 +29,14 @@ export class CallForm {
   chooseMethod(method: string | undefined): void {
     this.method = method
     this.args = ['']
+    this.described = undefined
   }
 
   /** The request to send. Trailing empty fields are omitted. */
   get request(): CallRequest {
     const { service = '', method = '', node } = this
-    const args = this.args.slice(0, this.args.findLastIndex((word) => word !== '') + 1)
+    const words = this.described?.filled.map(({ word }) => word ?? '') ?? this.args
+    const args = words.slice(0, words.findLastIndex((word) => word !== '') + 1)
     return { service, method, node: node?.uuid, args }
   }
 

@@ -2,6 +2,8 @@
 
 import type { VNode } from 'preact'
 import type { FeedRow } from '../../shared/operations.ts'
+import type { Viewer } from '../page-state.ts'
+import { FeedEntries } from './feed-entries.tsx'
 import { Name, numberOf, Rows, sizeOf, Tag, type Trouble } from './list-components.tsx'
 
 type Reader = FeedRow['readers'][number]
@@ -22,7 +24,13 @@ function troubleOfReader({ backlog, isPresent }: Reader, feed: FeedRow): Trouble
   return !isPresent || backlog >= LONG_BACKLOG ? 'warn' : undefined
 }
 
-export function Feeds({ rows }: { readonly rows: readonly FeedRow[] }): VNode {
+export function Feeds({
+  rows,
+  viewer,
+}: {
+  readonly rows: readonly FeedRow[]
+  readonly viewer: Viewer
+}): VNode {
   return (
     <Rows
       rows={rows}
@@ -32,12 +40,12 @@ export function Feeds({ rows }: { readonly rows: readonly FeedRow[] }): VNode {
       }
       troubleOf={troubleOfFeed}
     >
-      {(row) => <Feed key={row.uuid + row.name} row={row} />}
+      {(row) => <Feed key={row.uuid + row.name} row={row} viewer={viewer} />}
     </Rows>
   )
 }
 
-function Feed({ row }: { readonly row: FeedRow }): VNode {
+function Feed({ row, viewer }: { readonly row: FeedRow; readonly viewer: Viewer }): VNode {
   const { name, node, roles, entries, bytes, bytesMax, readers } = row
   const trouble = troubleOfFeed(row)
   const size = `${numberOf(entries)} ${entries === 1 ? 'entry' : 'entries'}, ${sizeOf(bytes)} of ${sizeOf(bytesMax)}`
@@ -69,6 +77,7 @@ function Feed({ row }: { readonly row: FeedRow }): VNode {
       {trouble === 'bad' && (
         <p class="problem">The backlog nearly fills the feed, which then deletes unread entries.</p>
       )}
+      {entries > 0 && <FeedEntries name={name} viewer={viewer} />}
     </li>
   )
 }

@@ -4,20 +4,24 @@ import { render, type VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { MapEntry } from '../../../src/libraries/maps/types.ts'
 import { MapCopy } from '../../client/map-replica.ts'
+import type { DescriptionRow } from '../../shared/operations.ts'
 import type { Viewer } from '../page-state.ts'
-import { age, counted, dayTime, inOrder, label, plain } from '../text-formatting.ts'
-import { Name, numberOf, Search } from './list-components.tsx'
-import { type Editor, EntryForm, textOf, useEditor } from './map-form.tsx'
+import { counted, inOrder, plain } from '../text-formatting.ts'
+import { numberOf, Search } from './list-components.tsx'
+import { type Row, textOf, useEditor } from './map-editor.ts'
+import { EntryForm } from './map-form.tsx'
+import { MapRow } from './map-row.tsx'
+import { DeclaredSettings } from './map-settings.ts'
 
 const SHORT_LIST = 8
 const MORE_ROWS = 50
-const SHOWN_LENGTH_MAX = 200
 
 /** Which map the view shows. */
 interface ViewProps {
   readonly name: string
   readonly viewer: Viewer
   readonly canAct: boolean
+  readonly descriptions: readonly DescriptionRow[]
 }
 
 /** Draws the view into an element, or removes it if there are no props. */
@@ -65,22 +69,33 @@ function useStranded(copy: MapCopy): readonly MapEntry[] {
   return entries
 }
 
-function OpenMap({ name, viewer, canAct }: ViewProps): VNode {
+function OpenMap({ name, viewer, canAct, descriptions }: ViewProps): VNode {
   const { copy, version, error } = useCopy(viewer, name)
   const [search, setSearch] = useState('')
   const [countMax, setCountMax] = useState(SHORT_LIST)
   const stranded = useStranded(copy)
-  const editor = useEditor(viewer, copy, stranded)
-  const keys = useMemo(() => copy.keys().sort(inOrder), [copy, version])
+  const settings = useMemo(() => new DeclaredSettings(name, descriptions), [name, descriptions])
+  const editor = useEditor({ viewer, copy, stranded, settings })
+  const keys = useMemo(
+    () => keysOf(copy, settings),
+    [copy, version, settings, copy.status?.isCaughtUp],
+  )
   const found = useMemo(() => {
     const wanted = search.trim().toLowerCase()
     const has = (key: string) =>
-      `${key} ${textOf(copy.get(key)?.value)}`.toLowerCase().includes(wanted)
+      `${settings.titleOf(key)} ${key} ${textOf(copy.get(key)?.value)}`
+        .toLowerCase()
+        .includes(wanted)
     return wanted === '' ? keys : keys.filter(has)
   }, [copy, keys, search])
 
   const { status } = copy
   if (status === undefined && error === undefined) return <p>Looking…</p>
+  const rows = found.slice(0, countMax).flatMap((key) => rowOf(copy, settings, key) ?? [])
+  const isTaken = editor.filled && editor.draft.taken?.key === editor.key
+  const edited = isTaken ? rows.find(({ key }) => key === editor.key) : undefined
+  const form = <EntryForm map={name} editor={editor} settings={settings} isInRow={!!edited} />
+  const common = { settings, actions: canAct ? editor : undefined }
   return (
     <>
       {error !== undefined && <p class="failure sentence">{plain(error.message)}</p>}
@@ -98,7 +113,7 @@ function OpenMap({ name, viewer, canAct }: ViewProps): VNode {
       {stranded.length > 0 && (
         <ul class="cards entries" aria-label="Stranded entries">
           {stranded.slice(0, MORE_ROWS).map((entry) => (
-            <Entry key={entry.key} entry={entry} actions={canAct ? editor : undefined} isStranded />
+            <MapRow key={entry.key} {...common} row={entry} isStranded />
           ))}
         </ul>
       )}
@@ -106,12 +121,11 @@ function OpenMap({ name, viewer, canAct }: ViewProps): VNode {
         <Search name="Find a key or a value" value={search} onInput={setSearch} />
       )}
       <ul class="cards entries">
-        {found
-          .slice(0, countMax)
-          .flatMap((key) => copy.get(key) ?? [])
-          .map((entry) => (
-            <Entry key={entry.key} entry={entry} actions={canAct ? editor : undefined} />
-          ))}
+        {rows.map((row) => (
+          <MapRow key={row.key} {...common} row={row}>
+            {row === edited && form}
+          </MapRow>
+        ))}
       </ul>
       {found.length + stranded.length === 0 && status?.isCaughtUp && (
         <p>{keys.length === 0 ? 'This map has no keys.' : 'Nothing matches this search.'}</p>
@@ -121,55 +135,20 @@ function OpenMap({ name, viewer, canAct }: ViewProps): VNode {
           Show more ({numberOf(found.length - countMax)})
         </button>
       )}
-      {canAct && <EntryForm editor={editor} />}
+      {canAct && !edited && form}
     </>
   )
 }
 
-function Entry(props: {
-  readonly entry: MapEntry
-  readonly actions: Editor | undefined
-  readonly isStranded?: boolean
-}): VNode {
-  const { entry, actions, isStranded } = props
-  const { key, value, writer, writtenAt, expiresInMs } = entry
-  return (
-    <li class="spread">
-      <div>
-        <b>
-          <Name of={key} />
-        </b>{' '}
-        <code>
-          <bdi>
-            {value instanceof Uint8Array
-              ? counted(value.length, 'byte')
-              : plain(textOf(value), SHOWN_LENGTH_MAX)}
-          </bdi>
-        </code>
-        <p>
-          {isStranded && <span class="failure">stranded · </span>}
-          <Name of={writer} /> · {dayTime(writtenAt)}
-          {expiresInMs !== undefined && ` · expires in ${age(expiresInMs)}`}
-        </p>
-      </div>
-      {actions && (
-        <span class="tags">
-          <button
-            type="button"
-            aria-label={`Change ${label(key)}`}
-            onClick={() => actions.take(entry)}
-          >
-            Change
-          </button>
-          <button
-            type="button"
-            aria-label={`Delete ${label(key)}`}
-            onClick={() => actions.remove(key)}
-          >
-            Delete
-          </button>
-        </span>
-      )}
-    </li>
-  )
+/** The stored and the declared keys. Single settings come first, before thousands of cards. */
+function keysOf(copy: MapCopy, settings: DeclaredSettings): string[] {
+  // Until the copy has caught up, a missing key may well be set.
+  const declared = copy.status?.isCaughtUp ? settings.keys : []
+  return [...new Set([...declared, ...copy.keys().sort(inOrder)])]
+}
+
+function rowOf(copy: MapCopy, settings: DeclaredSettings, key: string): Row | undefined {
+  const entry = copy.get(key)
+  if (entry !== undefined || !settings.keys.includes(key)) return entry
+  return { key, value: settings.get(key)?.default }
 }

@@ -7,6 +7,7 @@ import { load } from '../lazy-scripts.ts'
 import type { PaneProps } from '../shared-components.tsx'
 import { Name, Names, Rows } from './list-components.tsx'
 import type * as script from './map-view.tsx'
+import { operatorOf } from './operations-state.ts'
 
 let view: typeof script | undefined
 
@@ -32,7 +33,8 @@ function MapCard({ row, viewer, viewModel }: PaneProps & { readonly row: PeerMap
     view ??= await load('lyre/maps.js').catch(() => view)
     setState((now) => (now === 'closed' ? now : view === undefined ? 'failed' : 'open'))
   }
-  const props = { name: row.name, viewer, canAct: viewModel.canAct }
+  const { descriptions = [] } = operatorOf(viewer).overview ?? {}
+  const props = { name: row.name, viewer, canAct: viewModel.canAct, descriptions }
   useLayoutEffect(() => view?.draw(place.current!, state === 'open' ? props : undefined))
   useLayoutEffect(() => {
     const element = place.current!

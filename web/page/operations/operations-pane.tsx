@@ -5,13 +5,14 @@ import { useLayoutEffect } from 'preact/hooks'
 import type { Overview } from '../../shared/operations.ts'
 import { type PaneProps, Unanswered } from '../shared-components.tsx'
 import { plain } from '../text-formatting.ts'
+import { CallerLoader } from './caller-loader.tsx'
 import { Feeds, troubleOfFeed } from './feeds.tsx'
 import { Offers, troubleOfOffer, WithdrawnOffer, withdrawnOf } from './file-offers.tsx'
 import { Roles, troubleOfRole } from './leader-roles.tsx'
 import type { Trouble } from './list-components.tsx'
 import { Maps } from './maps.tsx'
 import { rowsOf, TOPICS, type Topic, useOperator } from './operations-state.ts'
-import { Caller, ServiceList } from './services.tsx'
+import { ServiceList } from './service-list.tsx'
 
 const TITLES: Readonly<Record<Topic, string>> = {
   services: 'Services',
@@ -55,13 +56,13 @@ export function OperationsPane(props: PaneProps): VNode {
   const hasForm = canAct && overview && (services.length > 0 || form.service !== undefined)
   const contents: Readonly<Record<Topic, ComponentChildren>> = {
     services: hasForm ? (
-      <Caller {...props} rows={services} />
+      <CallerLoader {...props} operator={operator} rows={services} />
     ) : (
-      services.length > 0 && <ServiceList {...props} rows={services} />
+      services.length > 0 && <ServiceList rows={services} />
     ),
     maps: maps.length > 0 && <Maps {...props} rows={maps} />,
     roles: roles.length > 0 && <Roles rows={roles} />,
-    feeds: feeds.length > 0 && <Feeds rows={feeds} />,
+    feeds: feeds.length > 0 && <Feeds rows={feeds} viewer={props.viewer} />,
     offers: troubles.offers.length > 0 && (
       <>
         <ul class="cards">

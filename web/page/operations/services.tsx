@@ -1,56 +1,56 @@
-// The services of the network, and the form for a call.
+// The form for a call. It is a separate bundle, with its own copy of Preact.
 
-import type { VNode } from 'preact'
+import { render, type VNode } from 'preact'
 import type { ServiceNode, ServiceRow } from '../../shared/operations.ts'
+import { FieldInputs } from '../fields/field-inputs.tsx'
+import { hasMistake } from '../fields/field-texts.ts'
 import { IconButton, type PaneProps } from '../shared-components.tsx'
 import { inOrder, label } from '../text-formatting.ts'
 import { Call } from './call.tsx'
-import type { ChosenNode } from './call-form.ts'
-import { Name, Names, Rows } from './list-components.tsx'
-import { type Operator, operatorOf } from './operations-state.ts'
+import type { CallForm, ChosenNode } from './call-form.ts'
+import { argumentFieldsOf, DescribedArguments } from './described-arguments.ts'
+import { Name } from './list-components.tsx'
+import type { Operator } from './operations-state.ts'
+import { methodsOf } from './service-list.tsx'
 
 const ARGUMENTS_MAX = 16
 /** Input attributes that stop phones from capitalizing `true` and from turning quotes into curly ones. */
 const LITERAL = { autocapitalize: 'off', autocomplete: 'off', spellcheck: false } as const
 
-type ServicesProps = PaneProps & { readonly rows: readonly ServiceRow[] }
-type Option = readonly [value: string, text: string]
-
-/** The list of services on a read-only page. */
-export function ServiceList({ rows }: ServicesProps): VNode {
-  const namesOf = (nodes: readonly ServiceNode[]): string[] => nodes.map(({ name }) => name)
-  return (
-    <Rows
-      rows={rows}
-      find="Find a service or a node"
-      textOf={({ name, nodes }) => [name, ...namesOf(nodes)].join(' ')}
-      troubleOf={() => undefined}
-    >
-      {({ name, nodes }) => (
-        <li key={name}>
-          <b>
-            <Name of={name} />
-          </b>{' '}
-          on <Names of={namesOf(nodes).sort(inOrder)} />
-          <p>
-            <Names of={methodsOf(nodes)} />
-          </p>
-        </li>
-      )}
-    </Rows>
-  )
+export interface CallerProps extends PaneProps {
+  readonly rows: readonly ServiceRow[]
+  readonly operator: Operator
 }
 
-export function Caller({ viewer, rows }: ServicesProps): VNode {
-  const operator = operatorOf(viewer)
-  const { form, log } = operator
+type Option = readonly [value: string, text: string]
+
+/** Draws the form into an element, or removes it if there are no props. */
+export function draw(element: Element, props: CallerProps | undefined): void {
+  render(props && <Caller {...props} />, element)
+}
+
+/** Settles the form, and gives it the inputs of its method. These stay while the node is away. */
+function settle(
+  { form, overview }: Operator,
+  rows: readonly ServiceRow[],
+): ReturnType<CallForm['settle']> {
   const { nodes, targets } = form.settle(rows)
+  const fields = argumentFieldsOf(overview?.descriptions ?? [], targets, form.service, form.method)
+  if (targets.length > 0 && JSON.stringify(fields) !== JSON.stringify(form.described?.fields)) {
+    form.described = fields && new DescribedArguments(fields)
+  }
+  return { nodes, targets }
+}
+
+function Caller({ viewer, rows, operator }: CallerProps): VNode {
+  const { form, log } = operator
+  const { nodes, targets } = settle(operator, rows)
   const { node, request } = form
   const { service, method } = request
   const methods = methodsOf(targets)
   const doubts = log.doubtsAbout(request)
   const isReady = (): boolean =>
-    viewer.isConnected && form.settle(rows).targets.length > 0 && form.request.method !== ''
+    viewer.isConnected && settle(operator, rows).targets.length > 0 && form.request.method !== ''
   const change = (act: (value: string) => unknown) => (value: string) => {
     act(value)
     operator.update()
@@ -58,7 +58,10 @@ export function Caller({ viewer, rows }: ServicesProps): VNode {
   const submit = (event: Event): void => {
     event.preventDefault()
     // Checks again, because keystrokes can arrive before the next render.
-    if (isReady()) void log.call(form.request, form.node?.name)
+    if (!isReady()) return
+    if (form.described) form.described.showsMistakes = true
+    if (form.described?.filled.some(hasMistake)) operator.update()
+    else void log.call(form.request, form.node?.name)
   }
   return (
     <>
@@ -99,9 +102,13 @@ export function Caller({ viewer, rows }: ServicesProps): VNode {
             />
           )}
         </div>
-        <Arguments operator={operator} />
+        {form.described ? (
+          <ArgumentInputs operator={operator} />
+        ) : (
+          <Arguments operator={operator} />
+        )}
         <div class="spread">
-          <AddField operator={operator} />
+          {!form.described && <AddField operator={operator} />}
           <button
             type="submit"
             class="primary"
@@ -137,10 +144,6 @@ export function Caller({ viewer, rows }: ServicesProps): VNode {
       </ol>
     </>
   )
-}
-
-function methodsOf(nodes: readonly ServiceNode[]): string[] {
-  return [...new Set(nodes.flatMap(({ methods }) => methods))]
 }
 
 function optionsOf(names: readonly string[]): Option[] {
@@ -206,6 +209,27 @@ export function Literal(props: {
       value={props.value}
       onInput={({ currentTarget }) => props.onInput(currentTarget.value)}
     />
+  )
+}
+
+function ArgumentInputs({ operator }: { readonly operator: Operator }): VNode {
+  const { described } = operator.form
+  return (
+    <div class="arguments">
+      {described?.filled.map((filled, index) => (
+        <FieldInputs
+          key={index}
+          id={`argument-${index}`}
+          name={`Argument ${index + 1}`}
+          filled={filled}
+          showsMistakes={described.showsMistakes}
+          onEdit={(name, text) => {
+            described.edit(index, name, text)
+            operator.update()
+          }}
+        />
+      ))}
+    </div>
   )
 }
 

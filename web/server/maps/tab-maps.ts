@@ -1,17 +1,34 @@
 // The maps that the page and tabs use. One diskless node opens each map once for all tabs. That node has only the rights of a tab.
 
 import {
+  ANY,
   BOOLEAN,
   COUNT,
   type Command,
+  DURATION,
+  type Field,
   NAME,
   objectOf,
   type Shape,
+  TEXT,
 } from '../../../json/command-schemas.ts'
-import { changeMap, failureToJson, fetchUnruled, strandedOf, viewMap } from '../../../json/maps.ts'
+import { checkWrites } from '../../../json/map-checks.ts'
+import {
+  changeMap,
+  failureToJson,
+  fetchUnruled,
+  strandedOf,
+  valueOfEntry,
+  viewMap,
+} from '../../../json/maps.ts'
 import { BROWSER_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
-import { MapError, MapTimeoutError } from '../../../src/libraries/maps/index.ts'
+import {
+  type MapCheck,
+  type MapEntry,
+  MapError,
+  MapTimeoutError,
+} from '../../../src/libraries/maps/index.ts'
 import type { ChangedEntry, MapChanges, MapCursor, MapRefusal } from '../../shared/maps.ts'
 import { ChangeLog, firstToJson } from './change-log.ts'
 
@@ -24,6 +41,21 @@ export const MAP_QUERY: Shape = {
 /** The command with which the page reads the stranded entries of a map. */
 export const STRANDED_QUERY: Shape = { needed: { mapStranded: NAME } }
 
+const ENTRY = objectOf({ needed: { key: TEXT, value: ANY }, optional: { isBytes: BOOLEAN } })
+const ENTRIES: Field = (list, name) => {
+  if (!Array.isArray(list)) throw new UsageError(`the value of "${name}" has to be an array`)
+  return list.map((given) => {
+    const entry = ENTRY(given, name) as ChangedEntry
+    return { key: entry.key, value: valueOfEntry(entry) }
+  })
+}
+
+/** The command that asks the holders about values. `withKeys` also finds unused keys. */
+export const MAP_CHECK: Shape = {
+  needed: { mapCheck: NAME, entries: ENTRIES },
+  optional: { timeoutMs: DURATION, withKeys: BOOLEAN },
+}
+
 /** A map closes when no tab has used it for this long. */
 const IDLE_MS = 10_000
 const MAPS_MAX = 32
@@ -31,6 +63,7 @@ const MAPS_MAX = 32
 const TOTAL_MAX = { keys: 100_000, bytes: 16_777_216 }
 
 interface Use {
+  readonly node: Lyre
   readonly opened: Promise<ChangeLog>
   log?: ChangeLog
   /** How many commands for this map are in progress. */
@@ -48,9 +81,11 @@ export class TabMaps {
     this.#parent = parent
   }
 
-  /** Runs MAP_QUERY, STRANDED_QUERY or one of MAP_CHANGES. @throws UsageError if it is wrong, or exceeds a limit. */
-  async run(command: Command): Promise<MapChanges | ChangedEntry[] | MapRefusal | undefined> {
-    const { [command.verb]: given, after, waits } = command.fields
+  /** Runs any command of a map. @throws UsageError if it is wrong, or exceeds a limit. */
+  async run(
+    command: Command,
+  ): Promise<MapChanges | ChangedEntry[] | MapCheck | MapRefusal | undefined> {
+    const { [command.verb]: given, after, waits, entries, timeoutMs, withKeys } = command.fields
     const name = given as string
     const use = this.#uses.get(name) ?? this.#open(name)
     use.count++
@@ -59,6 +94,10 @@ export class TabMaps {
       const log = await use.opened
       if (command.verb === 'mapStranded') {
         return firstToJson(strandedOf(await fetchUnruled(this.#parent, log.map), '*'))
+      }
+      if (command.verb === 'mapCheck') {
+        if (withKeys) return await checkWrites(use.node, log.map, entries as MapEntry[])
+        return await log.map.check(entries as MapEntry[], { timeoutMs: timeoutMs as number })
       }
       if (command.verb !== 'mapChanges') return void (await changeMap(log.map, command))
       return await log.read(after as MapCursor | undefined, waits === true)
@@ -93,7 +132,7 @@ export class TabMaps {
       use.log = new ChangeLog(map, clock)
       return use.log
     })
-    const use: Use = { opened, count: 0 }
+    const use: Use = { node: this.#node, opened, count: 0 }
     this.#uses.set(name, use)
     return use
   }

@@ -15,11 +15,12 @@ import { MAP_CHANGES } from '../../../json/maps.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
-import { MAP_QUERY, STRANDED_QUERY, type TabMaps } from '../maps/tab-maps.ts'
+import { MAP_CHECK, MAP_QUERY, STRANDED_QUERY, type TabMaps } from '../maps/tab-maps.ts'
 import type { NodeDescriptions } from '../node-descriptions.ts'
 import { ReplyDiff } from '../reply-diff.ts'
 import { POINTS_QUERY } from '../view-models/view-query.ts'
 import type { Downloads } from './downloads.ts'
+import { FeedTails } from './feed-tails.ts'
 import { OfferedFiles } from './offered-files.ts'
 import { membersOf, Overviews } from './overview.ts'
 import { OwnCaller, PageCalls } from './page-calls.ts'
@@ -41,6 +42,7 @@ const QUERIES: Readonly<Record<string, Shape>> = {
   offerFiles: { needed: { offerFiles: OFFER }, optional: { search: TEXT } },
   offerMembers: { needed: { offerMembers: OFFER } },
   points: { needed: { points: POINTS_QUERY } },
+  feedTail: { needed: { feedTail: NAME } },
   mapChanges: MAP_QUERY,
   mapStranded: STRANDED_QUERY,
 }
@@ -61,6 +63,7 @@ export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
   download: { needed: { download: OFFER }, optional: { file: TEXT, timeZone: TEXT } },
   dismiss: { needed: { dismiss: TEXT } },
   readValue: { needed: { readValue: TEXT, expires: TEXT } },
+  mapCheck: MAP_CHECK,
   ...MAP_CHANGES,
 }
 
@@ -89,6 +92,7 @@ export interface TabOperations {
 export function createOperations(options: OperationsOptions): () => TabOperations {
   const { lyre, canAct, downloads, maps, dismiss, points } = options
   const overviews = new Overviews(lyre, options.descriptions)
+  const tails = new FeedTails(lyre)
   const offers = new OfferedFiles(lyre)
   const ownCaller = new OwnCaller(lyre)
   return () => {
@@ -112,6 +116,9 @@ export function createOperations(options: OperationsOptions): () => TabOperation
           return points?.(value as PointsQuery)
         case 'readValue':
           return readValue(value as string, expires as string, lyre.limits.jsonBytesMax)
+        case 'feedTail':
+          return tails.get(value as string)
+        case 'mapCheck':
         case 'mapChanges':
         case 'mapStranded':
         case 'mapSet':

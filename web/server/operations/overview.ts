@@ -21,6 +21,7 @@ import type {
   ServiceRow,
 } from '../../shared/operations.ts'
 import type { NodeDescriptions } from '../node-descriptions.ts'
+import { TAIL_READER } from './feed-tails.ts'
 import { fitsArchive } from './zip-archive.ts'
 
 /** All tabs get the same overview for this long. */
@@ -134,7 +135,10 @@ function feedsOf(lyre: Lyre): FeedRow[] {
     .ownValues()
     .filter(({ key }) => key.startsWith(FEED_PREFIX))
     .map(({ key, value }) => ({ ...(value as FeedStatus), name: key.slice(FEED_PREFIX.length) }))
-  return [...own.map((status) => ({ ...status, peer: lyre })), ...listFeeds(lyre)].map(
-    ({ peer, ...status }) => ({ ...status, uuid: peer.uuid, node: peer.name }),
-  )
+  return [...own.map((status) => ({ ...status, peer: lyre })), ...listFeeds(lyre)]
+    .filter(({ peer }) => !peer.name.endsWith(TAIL_READER))
+    .map(({ peer, ...status }) => {
+      const readers = status.readers.filter(({ name }) => !name.endsWith(TAIL_READER))
+      return { ...status, readers, uuid: peer.uuid, node: peer.name }
+    })
 }

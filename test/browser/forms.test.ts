@@ -1,0 +1,89 @@
+/** The forms that the dashboard makes from validators, on a phone. */
+
+import t from 'tap'
+import { z } from 'zod'
+import { openFeed } from '../../src/libraries/feeds/index.ts'
+import { openMap } from '../../src/libraries/maps/index.ts'
+import { defineService, serve } from '../../src/libraries/services/index.ts'
+import { barriersOf } from '../support/barriers.ts'
+import { openSite, shows } from '../support/browser.ts'
+import { newFolder } from '../support/folders.ts'
+import { createNodes } from '../support/nodes.ts'
+
+const keys = {
+  minutes: z.int().min(1).max(120).default(60).meta({ title: 'Playing time', unit: 'min' }),
+  hints: z.boolean(),
+  'team/*': z.object({ name: z.string(), level: z.enum(['easy', 'hard']) }),
+}
+const sound = z.enum(['bell', 'thunder']).meta({ title: 'Sound' })
+const Speaker = defineService('speaker', {
+  play: {
+    arguments: z.tuple([sound, z.object({ volume: z.int().min(0).max(10), loop: z.boolean() })]),
+  },
+})
+
+t.test('staff operate a room without typing JSON', async (t) => {
+  const { server, open, beaconPort } = await openSite(t)
+  const [{ lyre }] = await createNodes(t, ['room'], { beaconPort, state: newFolder(t) })
+  const map = await openMap(lyre, 'game', { keys, defaults: true, findMs: 0 })
+  const calls = []
+  serve(lyre, Speaker, { play: (...args) => void calls.push(args) })
+  await (await openFeed(lyre, 'games')).append('The Owls have escaped')
+  const page = await open(server.url)
+  await page.setViewportSize({ width: 360, height: 740 })
+  const button = (name) => page.getByRole('button', { name })
+  const field = (name) => page.getByLabel(name, { exact: true })
+  await button('Operate').click()
+
+  await t.test('a method is called once its arguments are valid', async (t) => {
+    await field('Sound').selectOption('thunder')
+    await field('loop').check()
+    await field('volume').fill('11')
+    await button(/^Call$/).click()
+    await shows(page, 'Services', 'Enter 0 to 10.')
+    t.same(await barriersOf(page), [])
+    await field('volume').fill('7')
+    await page.keyboard.press('Enter')
+    await shows(page, 'Services', 'returned nothing')
+    t.strictSame(calls, [['thunder', { volume: 7, loop: true }]])
+  })
+
+  await t.test('a value that the holder would ignore needs a confirmation', async (t) => {
+    await button(/^Maps/).click()
+    await page.locator('summary', { hasText: 'game on' }).click()
+    await shows(page, 'Maps', /Playing time 60 min.*default applies/)
+    await button('Change minutes').click()
+    await field('Playing time').fill('45')
+    await page.keyboard.press('Enter')
+    await shows(page, 'Maps', 'Playing time is saved on room.')
+    await field('Playing time').fill('450')
+    await page.keyboard.press('Enter')
+    await shows(page, 'Maps', /Enter 1 to 120 min.*room would ignore this/)
+    t.equal(map.get('minutes'), 45)
+    t.same(await barriersOf(page), [])
+    await button('Save anyway').click()
+    await shows(page, 'Maps', /is stored on room. room would ignore this/)
+    t.equal(map.get('minutes'), 60)
+    await button(/^Close$/).click()
+  })
+
+  await t.test('a new key gets a suggestion, or the form of its pattern', async (t) => {
+    await field('Key').fill('minuts')
+    await field('Value').fill('30')
+    await button('Save').click()
+    await shows(page, 'Maps', 'did you mean minutes?')
+    await field('Key').fill('team/1')
+    await field('name').fill('007')
+    await field('level').selectOption('hard')
+    await button('Save').click()
+    await shows(page, 'Maps', 'team/1 is saved')
+    t.strictSame(map.get('team/1'), { name: '007', level: 'hard' })
+  })
+
+  await t.test('a feed shows its latest entries', async (t) => {
+    await button(/^Feeds/).click()
+    await page.getByText('Latest entries').click()
+    await shows(page, 'Feeds', 'The Owls have escaped')
+    t.same(await barriersOf(page), [])
+  })
+})

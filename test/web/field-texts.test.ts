@@ -1,0 +1,72 @@
+/** How the forms for arguments and settings read what a user has entered. */
+
+import t from 'tap'
+import { z } from 'zod'
+import { readArguments, readField } from '../../protocol/descriptions/fields.ts'
+import { jsonSchemaOf } from '../../src/base/json-schema.ts'
+import { fill } from '../../web/page/fields/field-texts.ts'
+import { argumentFieldsOf, fillArguments } from '../../web/page/operations/described-arguments.ts'
+
+const resultOf = ({ inputs, word }) => inputs.find(({ mistake }) => mistake)?.mistake ?? word
+
+function enter(validator, edits, present?) {
+  return resultOf(fill(readField(jsonSchemaOf(validator)), new Map(Object.entries(edits)), present))
+}
+
+t.test('an input gives the type of its field, or says what to enter', async (t) => {
+  const minutes = z.int().min(1).max(120).meta({ unit: 'min' })
+  for (const [validator, text, result] of [
+    [minutes, ' 45 ', '45'],
+    [minutes, '450', 'Enter 1 to 120 min.'],
+    [minutes, '4.5', 'Enter a whole number.'],
+    [minutes, ' ', 'Enter a number.'],
+    [z.number().multipleOf(0.1), '0,3', '0.3'],
+    [z.number(), '1,000', 'Enter a number.'],
+    [z.number().positive(), '0', 'Enter more than 0.'],
+    [z.number().nullable(), '', 'null'],
+    [z.string(), '17', '"17"'],
+    [z.string().min(4), '17', 'Enter at least 4 characters.'],
+    [z.enum(['bell']), '', 'Choose one.'],
+    [z.boolean(), '', 'false'],
+    [z.array(z.number()), '[1]', '[1]'],
+  ]) {
+    t.equal(enter(validator, { '': text }), result)
+  }
+})
+
+t.test(
+  'an edit of an object keeps its other properties, also unknown and empty ones',
+  async (t) => {
+    const note = z.string().nullish()
+    const card = z.object({
+      name: z.string(),
+      a: note,
+      b: note,
+      c: note,
+      isOn: z.boolean().optional(),
+    })
+    const present = { name: 'Ada', pin: 4711, a: '', b: null }
+    t.strictSame(JSON.parse(enter(card, { name: 'Bo' }, present)), { ...present, name: 'Bo' })
+  },
+)
+
+t.test('an optional argument is left out, unless a later one is given', async (t) => {
+  const fields = readArguments(jsonSchemaOf(z.tuple([z.int().optional(), z.int().optional()])))
+  t.strictSame(fillArguments(fields, []).map(resultOf), ['', ''])
+  const edits = [new Map(), new Map([['', '2']])]
+  t.strictSame(fillArguments(fields, edits).map(resultOf), ['Enter a number.', '2'])
+})
+
+t.test(
+  'a call that may reach a node without a description keeps the fields for JSON',
+  async (t) => {
+    const methods = [
+      { service: 'door', method: 'lock', schema: jsonSchemaOf(z.tuple([z.boolean()])) },
+    ]
+    const rows = [{ nodes: ['new'], methods, settings: [], isPartial: false }]
+    const nodeOf = (uuid) => ({ uuid, name: uuid, methods: ['lock'] })
+    const fieldsOf = (...uuids) => argumentFieldsOf(rows, uuids.map(nodeOf), 'door', 'lock')
+    t.match(fieldsOf('new'), [{ kind: 'boolean' }])
+    t.equal(fieldsOf('new', 'old'), undefined)
+  },
+)

@@ -1,0 +1,111 @@
+// The inputs for one argument or setting, with their titles, limits and mistakes.
+
+import type { VNode } from 'preact'
+import { label, plain } from '../text-formatting.ts'
+import { choicesOf, type Filled, type Input, isCheckbox, rangeOf } from './field-texts.ts'
+
+interface CommonProps {
+  /** Unique on the page. */
+  readonly id: string
+  /** The label of a field without a title. */
+  readonly name: string
+  /** False until the user submits the form, because half-typed input is no mistake. */
+  readonly showsMistakes: boolean
+  readonly onEdit: (name: string, text: string) => void
+}
+
+type InputProps = CommonProps & { readonly input: Input }
+
+export function FieldInputs({
+  filled,
+  ...props
+}: CommonProps & { readonly filled: Filled }): VNode {
+  const { field, inputs } = filled
+  if (field.kind !== 'object') return <LabelledInput {...props} input={inputs[0]!} />
+  return (
+    <fieldset class="form-field">
+      <legend>{label(field.title ?? props.name)}</legend>
+      {field.description && <small>{plain(field.description)}</small>}
+      {inputs.map((input, index) => (
+        <LabelledInput
+          key={input.name}
+          {...props}
+          id={`${props.id}-${index}`}
+          name={input.name}
+          input={input}
+        />
+      ))}
+    </fieldset>
+  )
+}
+
+function LabelledInput(props: InputProps): VNode {
+  const { id, name, input, showsMistakes } = props
+  const { field, mistake } = input
+  const notes = [
+    field.description,
+    (field.kind === 'number' && rangeOf(field)) || field.unit,
+    field.kind === 'string' && field.format,
+    field.kind === 'other' && 'JSON or text',
+    (field.isOptional || field.isNullable) && !isCheckbox(field) && 'optional',
+  ]
+  return (
+    <div class="form-field">
+      <label for={id}>{label(field.title ?? name)}</label>
+      <BareInput {...props} />
+      <div id={`${id}-notes`}>
+        <small>{plain(notes.filter(Boolean).join(' · '))}</small>
+        {showsMistakes && mistake && (
+          <p role="alert" class="failure">
+            {plain(mistake)}
+          </p>
+        )}
+      </div>
+    </div>
+  )
+}
+
+function BareInput({ id, input, showsMistakes, onEdit }: InputProps): VNode {
+  const { name, field, text, mistake } = input
+  const take = (event: Event): void => {
+    const { value, checked } = event.currentTarget as HTMLInputElement
+    const entered = isCheckbox(field) ? String(checked) : value
+    if (entered !== text) onEdit(name, entered)
+  }
+  const common = {
+    id,
+    onInput: take,
+    'aria-describedby': `${id}-notes`,
+    'aria-invalid': showsMistakes && mistake !== undefined,
+  }
+  if (isCheckbox(field)) return <input {...common} type="checkbox" checked={text === 'true'} />
+
+  const choices = choicesOf(field)
+  if (choices !== undefined) {
+    return (
+      <select {...common} value={mistake ? '' : text} onChange={take}>
+        <option value="">{field.isOptional || field.isNullable ? 'None' : 'Choose…'}</option>
+        {choices.map(({ value, title }, index) => (
+          <option key={index} value={JSON.stringify(value)}>
+            {label(title)}
+          </option>
+        ))}
+      </select>
+    )
+  }
+
+  // An input would remove the line breaks.
+  if (text.includes('\n')) return <textarea {...common} rows={4} value={text} />
+  // The number pad of an iPhone has no minus.
+  const hasPad = field.kind === 'number' && (field.min ?? -1) >= 0
+  return (
+    <input
+      {...common}
+      value={text}
+      inputMode={hasPad ? 'decimal' : 'text'}
+      autocapitalize="off"
+      autocomplete="off"
+      spellcheck={false}
+    />
+  )
+}

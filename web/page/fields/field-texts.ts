@@ -1,0 +1,170 @@
+// Converts between values and the texts of their inputs, and says in plain words what is wrong.
+
+import type { Choice, Field, NumberField } from '../../../protocol/descriptions/fields.ts'
+import { counted } from '../text-formatting.ts'
+
+/** What a user has entered, by the name of the property. A value that is no object has ''. */
+export type Edits = ReadonlyMap<string, string>
+
+/** One input of a form. */
+export interface Input extends Reading {
+  readonly name: string
+  readonly field: Field
+  /** For a choice and a boolean, the JSON of the value. */
+  readonly text: string
+}
+
+interface Reading {
+  /** Undefined if the input is left out or unreadable. */
+  readonly value?: unknown
+  /** With a value, this is a limit that the value exceeds. */
+  readonly mistake?: string | undefined
+}
+
+/** A field with what a user has made of it. */
+export interface Filled {
+  readonly field: Field
+  readonly inputs: readonly Input[]
+  /** The value as the field for JSON would have it. Empty if left out, undefined if unreadable. */
+  readonly word: string | undefined
+}
+
+const ON_OFF: readonly Choice[] = [
+  { value: true, title: 'On' },
+  { value: false, title: 'Off' },
+]
+/** Many keyboards have a decimal comma, but 1,000 could also be a thousand. */
+const DECIMAL_COMMA = /^-?(0,\d+|\d*,(?!\d{3}$)\d+)$/
+
+/** @param present fills the untouched inputs. Its properties that have no input are kept. */
+export function fill(field: Field, edits: Edits, present?: unknown): Filled {
+  if (field.kind !== 'object') {
+    const input = inputOf('', field, edits, present)
+    if (isUnreadable(input)) return { field, inputs: [input], word: undefined }
+    const word = field.kind === 'other' ? input.text : (JSON.stringify(input.value) ?? '')
+    return { field, inputs: [input], word }
+  }
+
+  const properties = propertiesOf(present)
+  const inputs = field.properties.map(({ name, field }) =>
+    inputOf(name, field, edits, properties.get(name)),
+  )
+  const isBlank = inputs.every(({ name }) => !(edits.get(name) ?? properties.has(name)))
+  if (isBlank && (field.isOptional || field.isNullable)) {
+    const blank = inputs.map((input) => ({ ...input, mistake: undefined }))
+    return { field, inputs: blank, word: field.isOptional ? '' : 'null' }
+  }
+
+  if (inputs.some(isUnreadable)) return { field, inputs, word: undefined }
+  for (const { name, value } of inputs) properties.set(name, value)
+  return { field, inputs, word: JSON.stringify(Object.fromEntries(properties)) }
+}
+
+export function hasMistake({ inputs }: Filled): boolean {
+  return inputs.some(({ mistake }) => mistake !== undefined)
+}
+
+/** Whether a field is a checkbox, which cannot be left empty. */
+export function isCheckbox(field: Field): boolean {
+  if (field.kind !== 'boolean' || field.isNullable) return false
+  return !field.isOptional || field.default !== undefined
+}
+
+export function choicesOf(field: Field): readonly Choice[] | undefined {
+  if (field.kind === 'boolean') return ON_OFF
+  return field.kind === 'choice' ? field.choices : undefined
+}
+
+/** The limits of a number, such as `1 to 120 min`. Empty if it has none. */
+export function rangeOf({ min, max, excludesMin, excludesMax, unit = '' }: NumberField): string {
+  const limits = [
+    ...(min === undefined ? [] : [`${excludesMin ? 'more than' : 'at least'} ${min}`]),
+    ...(max === undefined ? [] : [`${excludesMax ? 'less than' : 'at most'} ${max}`]),
+  ]
+  if (limits.length === 0) return ''
+  const isClosed = limits.length === 2 && !excludesMin && !excludesMax
+  return `${isClosed ? `${min} to ${max}` : limits.join(' and ')} ${unit}`.trim()
+}
+
+/** A value in the words of its field, such as `45 min`. Undefined if it has another type. */
+export function formatValue(field: Field, value: unknown): string | undefined {
+  if (value === null && field.isNullable) return 'None'
+  if (field.kind === 'object') {
+    const texts = [...propertiesOf(value)].map(([name, each]) => {
+      const inner = field.properties.find((property) => property.name === name)?.field
+      return `${inner?.title ?? name}: ${(inner && formatValue(inner, each)) ?? JSON.stringify(each)}`
+    })
+    return texts.join(', ') || undefined
+  }
+
+  const choices = choicesOf(field)
+  if (choices !== undefined) return choices.find((choice) => choice.value === value)?.title
+  if (typeof value !== field.kind) return undefined
+  return `${value} ${field.unit ?? ''}`.trim() || '(empty)'
+}
+
+function propertiesOf(value: unknown): Map<string, unknown> {
+  const isObject = typeof value === 'object' && value !== null && !(Symbol.iterator in value)
+  return new Map(isObject ? Object.entries(value) : [])
+}
+
+function isUnreadable({ value, mistake }: Reading): boolean {
+  return value === undefined && mistake !== undefined
+}
+
+function inputOf(name: string, field: Field, edits: Edits, present: unknown): Input {
+  const text = edits.get(name) ?? textOf(field, present === undefined ? field.default : present)
+  // Null, the empty string and a missing property all look empty, and must not become each other.
+  const isEmpty = present === null ? field.isNullable : present === '' && field.kind === 'string'
+  const mayBeEmpty = field.isOptional || field.isNullable
+  if (isEmpty && mayBeEmpty && !edits.has(name)) return { name, field, text, value: present }
+  return { name, field, text, ...read(field, text) }
+}
+
+function textOf(field: Field, value: unknown): string {
+  if (value === undefined || (value === null && field.isNullable)) return ''
+  return field.kind === 'string' && typeof value === 'string' ? value : JSON.stringify(value)
+}
+
+function read(field: Field, text: string): Reading {
+  if (isCheckbox(field)) return { value: text === 'true' }
+  if (text === '') {
+    // Leaving out a cleared input would bring its default back.
+    const isCleared = field.default !== undefined && (field.isNullable || field.kind === 'string')
+    if (field.isOptional && !isCleared) return {}
+    if (field.isNullable && field.kind !== 'other') return { value: null }
+  }
+
+  if (field.kind === 'number') return readNumber(field, text.trim())
+  if (field.kind === 'string') {
+    const { minLength = 0, maxLength = Number.POSITIVE_INFINITY } = field
+    const exceed = (limit: string, length: number): Reading => {
+      return { value: text, mistake: `Enter ${limit} ${counted(length, 'character')}.` }
+    }
+    // Validators count an emoji as one character or as two, so both checks are lenient.
+    if (text.length < minLength) return exceed('at least', minLength)
+    return [...text].length > maxLength ? exceed('at most', maxLength) : { value: text }
+  }
+
+  const choices = choicesOf(field)
+  if (choices === undefined) return text === '' ? {} : { value: text }
+  const chosen = choices.find(({ value }) => JSON.stringify(value) === text)
+  return chosen ? { value: chosen.value } : { mistake: 'Choose one.' }
+}
+
+function readNumber(field: NumberField, text: string): Reading {
+  const value = Number(DECIMAL_COMMA.test(text) ? text.replace(',', '.') : text)
+  if (text === '' || !Number.isFinite(value)) return { mistake: 'Enter a number.' }
+  if (/^-?\d+$/.test(text) && !Number.isSafeInteger(value)) {
+    return { mistake: 'This number has too many digits.' }
+  }
+
+  const { min = Number.NEGATIVE_INFINITY, max = Number.POSITIVE_INFINITY, step } = field
+  const isTooLow = field.excludesMin ? value <= min : value < min
+  const isTooHigh = field.excludesMax ? value >= max : value > max
+  if (isTooLow || isTooHigh) return { value, mistake: `Enter ${rangeOf(field)}.` }
+  // The rounding removes the error of binary fractions, as in 0.3 / 0.1.
+  if (step === undefined || Number.isInteger(Number((value / step).toPrecision(14))))
+    return { value }
+  return { value, mistake: step === 1 ? 'Enter a whole number.' : `Enter a multiple of ${step}.` }
+}

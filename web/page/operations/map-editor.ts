@@ -1,0 +1,156 @@
+// The state of the form of a map, and what its buttons do.
+
+import { useRef, useState } from 'preact/hooks'
+import type { MapEntry } from '../../../src/libraries/maps/types.ts'
+import type { MapCopy } from '../../client/map-replica.ts'
+import { toBase64 } from '../../shared/json-encoding.ts'
+import type { KeysCheck, TypedValue } from '../../shared/maps.ts'
+import { type Edits, type Filled, fill, hasMistake } from '../fields/field-texts.ts'
+import type { Viewer } from '../page-state.ts'
+import { label } from '../text-formatting.ts'
+import { doubtsOf, failureOf, listNodes, type Outcome, objectionsOf, write } from './map-saving.ts'
+import type { DeclaredSettings } from './map-settings.ts'
+
+/** A stored entry, or a setting that is not set. */
+export type Row = Pick<MapEntry, 'key' | 'value'> & Partial<MapEntry>
+
+/** What a user has typed. */
+interface Draft {
+  readonly key: string
+  /** The value, in the field for JSON. */
+  readonly text: string
+  /** The value, in the inputs of a declared setting. */
+  readonly edits: Edits
+  readonly expires: string
+  /** The row that was copied into the form. */
+  readonly taken?: Row
+}
+
+/** A draft with what is known about its key. */
+interface Change {
+  readonly draft: Draft
+  readonly key: string
+  readonly previous: MapEntry | undefined
+  /** Undefined if the value needs the field for JSON. */
+  readonly filled: Filled | undefined
+}
+
+interface EditedMap {
+  readonly viewer: Viewer
+  readonly copy: MapCopy
+  readonly stranded: readonly MapEntry[]
+  readonly settings: DeclaredSettings
+}
+
+export interface Editor extends Change {
+  readonly outcome: Outcome | undefined
+  edit(changes: Partial<Draft>): void
+  save(event: Event): void
+  remove(key: string): void
+  /** Copies a row into the form. */
+  take(row: Row): void
+  clear(): void
+}
+
+const EMPTY: Draft = { key: '', text: '', edits: new Map(), expires: '' }
+
+export function useEditor(map: EditedMap): Editor {
+  const { copy, settings } = map
+  const [draft, setDraft] = useState(EMPTY)
+  const [last, setLast] = useState<Outcome & { readonly draft?: Draft }>()
+  const isBusy = useRef(false)
+  const change = changeOf(map, draft)
+  // A warning that arrives after a further edit must not confirm the new value.
+  const isOutdated = last?.kind === 'doubt' && last.draft !== draft
+  const outcome: Outcome | undefined = isOutdated ? { ...last, kind: 'failed' } : last
+
+  /** Ignores further taps while a change is in progress. */
+  const act = async (work: () => Promise<Outcome>): Promise<void> => {
+    if (isBusy.current) return
+    isBusy.current = true
+    setLast({ kind: 'waiting', text: 'Saving…' })
+    setLast({ ...(await work().catch(failureOf)), draft })
+    isBusy.current = false
+  }
+  const replace = (next: Draft): void => {
+    setDraft(next)
+    if (!isBusy.current) setLast(undefined)
+  }
+
+  const save = (event: Event): void => {
+    event.preventDefault()
+    const isInRow = change.filled && draft.taken?.key === change.key
+    const next = isInRow ? { ...draft, edits: EMPTY.edits } : EMPTY
+    const onWritten = (): void => setDraft((present) => (present === draft ? next : present))
+    void act(() => saveChange(map, change, outcome?.kind === 'doubt', onWritten))
+  }
+  const remove = (key: string): void => {
+    const title = settings.titleOf(key)
+    if (!confirm(`Delete ${label(title, 255)} on all nodes?`)) return
+    void act(() => write(copy, { mapDelete: copy.name, key }, `${label(title)} is deleted`))
+  }
+  const take = (row: Row): void => {
+    const { key, value, expiresInMs } = row
+    const expires = expiresInMs === undefined ? '' : `${Math.ceil(expiresInMs / 1_000)}s`
+    replace({ ...EMPTY, key, text: textOf(value), expires, taken: { ...row } })
+  }
+  const edit = (changes: Partial<Draft>): void => replace({ ...draft, ...changes })
+  return { ...change, outcome, edit, save, remove, take, clear: () => replace(EMPTY) }
+}
+
+function changeOf({ copy, stranded, settings }: EditedMap, draft: Draft): Change {
+  // Trims the spaces that phone keyboards add, unless the key exists exactly as typed.
+  const isKnown = draft.key === draft.taken?.key || copy.get(draft.key) !== undefined
+  const key = isKnown ? draft.key : draft.key.trim()
+  const previous = copy.get(key) ?? stranded.find((entry) => entry.key === key)
+
+  const setting = settings.get(key)
+  const present = previous === undefined ? setting?.default : previous.value
+  const hasInputs = setting !== undefined && setting.field.kind !== 'other'
+  return {
+    draft,
+    key,
+    previous,
+    filled: hasInputs ? fill(setting.field, draft.edits, present) : undefined,
+  }
+}
+
+/** Asks the holders first, and writes only if nothing is in doubt or the user has confirmed it. */
+async function saveChange(
+  { viewer, copy, settings }: EditedMap,
+  { draft, key, previous, filled }: Change,
+  isConfirmed: boolean,
+  onWritten: () => void,
+): Promise<Outcome> {
+  const word = filled === undefined ? draft.text : filled.word
+  if (word === undefined) return { kind: 'failed', text: 'Nothing was changed.' }
+  const typed = await viewer.request<TypedValue>({ readValue: word, expires: draft.expires.trim() })
+  // Bytes and an object with the field `base64` look the same as JSON, so the last value decides.
+  const isObject = filled || Object.hasOwn(Object((draft.taken ?? previous)?.value), 'base64')
+  const entry = { key, value: typed.value, ...(isObject && { isBytes: false }) }
+
+  const check = await copy.ask<KeysCheck>(
+    { mapCheck: copy.name, entries: [entry], withKeys: true },
+    false,
+  )
+  const objections = objectionsOf(check)
+  const doubts = doubtsOf(typed, previous, filled !== undefined).map((text) => `The value ${text}.`)
+  const isInDoubt = objections.length + doubts.length > 0 || (filled && hasMistake(filled))
+  if (isInDoubt && !isConfirmed) {
+    return { kind: 'doubt', text: [...objections, ...doubts, 'Nothing was changed yet.'].join(' ') }
+  }
+
+  const command = { mapSet: copy.name, ...entry, expiresMs: typed.expiresMs }
+  const verb = objections.length > 0 ? 'stored' : 'saved'
+  const { kind, text } = await write(copy, command, `${label(settings.titleOf(key))} is ${verb}`)
+  onWritten()
+  if (check.unknown.length > 0) {
+    objections.push(`${listNodes(check.unknown)} could not be asked, and may ignore it.`)
+  }
+  return { kind: objections.length > 0 ? 'failed' : kind, text: [text, ...objections].join(' ') }
+}
+
+/** Formats a value for the form as JSON, so that the string "17" stays a string when it is saved again. */
+export function textOf(value: unknown): string {
+  return JSON.stringify(value instanceof Uint8Array ? { base64: toBase64(value) } : value) ?? ''
+}

@@ -1,0 +1,79 @@
+// One key in the list of a map.
+
+import type { ComponentChildren, VNode } from 'preact'
+import { fill, formatValue, hasMistake } from '../fields/field-texts.ts'
+import { age, counted, dayTime, label, plain } from '../text-formatting.ts'
+import { Name } from './list-components.tsx'
+import { type Editor, type Row, textOf } from './map-editor.ts'
+import type { DeclaredSettings } from './map-settings.ts'
+
+const SHOWN_LENGTH_MAX = 200
+
+interface RowProps {
+  readonly row: Row
+  readonly settings: DeclaredSettings
+  readonly actions: Editor | undefined
+  readonly isStranded?: boolean
+  readonly children?: ComponentChildren
+}
+
+export function MapRow(props: RowProps): VNode {
+  const { row, settings, actions, isStranded } = props
+  const { key, value, writer, writtenAt = 0, expiresInMs } = row
+  const title = settings.titleOf(key)
+  const name = title === key ? label(key) : `${label(key)}: ${label(title)}`
+  const unset = value === undefined ? 'not set' : 'not set, so this default applies'
+  return (
+    <li class="spread">
+      <div>
+        <b>
+          <Name of={title} />
+        </b>{' '}
+        {value !== undefined && <Value {...props} />}
+        <p>
+          {isStranded && <span class="failure">stranded · </span>}
+          {title !== key && (
+            <>
+              <Name of={key} /> ·{' '}
+            </>
+          )}
+          {writer === undefined ? (
+            unset
+          ) : (
+            <>
+              <Name of={writer} /> · {dayTime(writtenAt)}
+            </>
+          )}
+          {expiresInMs !== undefined && ` · expires in ${age(expiresInMs)}`}
+        </p>
+      </div>
+      {actions && (
+        <span class="tags">
+          <button type="button" aria-label={`Change ${name}`} onClick={() => actions.take(row)}>
+            Change
+          </button>
+          {writer !== undefined && (
+            <button type="button" aria-label={`Delete ${name}`} onClick={() => actions.remove(key)}>
+              Delete
+            </button>
+          )}
+        </span>
+      )}
+      {props.children}
+    </li>
+  )
+}
+
+function Value({ row: { key, value, writer }, settings }: RowProps): VNode {
+  const field = settings.get(key)?.field ?? { kind: 'other' }
+  const words = formatValue(field, value)
+  const json = value instanceof Uint8Array ? counted(value.length, 'byte') : textOf(value)
+  const text = <bdi>{plain(words ?? json, SHOWN_LENGTH_MAX)}</bdi>
+  const isInvalid = writer !== undefined && hasMistake(fill(field, new Map(), value))
+  return (
+    <>
+      {words === undefined ? <code>{text}</code> : text}
+      {isInvalid && <p class="failure">A program does not allow this value.</p>}
+    </>
+  )
+}

@@ -1,0 +1,75 @@
+// Checks and writes the changes that a user makes to a map, and reports how they went.
+
+import { MapTimeoutError } from '../../../src/libraries/maps/errors.ts'
+import type { MapEntry } from '../../../src/libraries/maps/types.ts'
+import type { MapCopy } from '../../client/map-replica.ts'
+import type { KeysCheck, TypedValue } from '../../shared/maps.ts'
+import type { TabLine } from '../../shared/tab-protocol.ts'
+import { age, counted } from '../text-formatting.ts'
+
+/** How long the page waits until all present holders have saved a change. */
+const CONFIRM_MS = 10_000
+
+/** The result of the last change. `doubt` is a warning: nothing was written, and pressing Save again confirms it. */
+export interface Outcome {
+  readonly kind: 'waiting' | 'done' | 'doubt' | 'failed'
+  readonly text: string
+}
+
+/** Why programs would ignore a value, as sentences. */
+export function objectionsOf({ refusals, unused }: KeysCheck): string[] {
+  const sentences = unused.map(
+    (text) => `${text.replace(/^no/, 'No')}${text.endsWith('?') ? '' : '.'}`,
+  )
+  const [first] = refusals
+  if (first === undefined) return sentences
+
+  const reason = first.reason
+    .replace(`the value of ${first.key} is invalid: `, '')
+    .replace(/\.$/, '')
+  return [
+    `${listNodes(refusals.map(({ node }) => node))} would ignore this: ${reason}.`,
+    ...sentences,
+  ]
+}
+
+export function listNodes(names: readonly string[]): string {
+  return names.length > 5 ? counted(names.length, 'node') : names.join(', ')
+}
+
+/** Writes a change, and reports whether all nodes that store the map have saved it. */
+export async function write(copy: MapCopy, command: TabLine, done: string): Promise<Outcome> {
+  await copy.change(command)
+  try {
+    await copy.change({ mapSynced: copy.name, timeoutMs: CONFIRM_MS })
+    return { kind: 'done', text: `${done} on ${listNodes(copy.status?.holders ?? [])}.` }
+  } catch (error) {
+    return { kind: 'failed', text: `${done}, but ${(error as Error).message}.` }
+  }
+}
+
+export function failureOf(error: Error): Outcome {
+  // Compares the name, because this bundle has its own copy of the class NetworkError.
+  const isOpen = error.name === 'NetworkError' || error instanceof MapTimeoutError
+  const result = isOpen ? 'The change may have been saved or not' : 'Not saved'
+  return { kind: 'failed', text: `${result}: ${error.message}` }
+}
+
+/** Warnings about likely mistakes in a typed value. @param hasInputs whether its type is known. */
+export function doubtsOf(
+  { value, expiresMs, doubt }: TypedValue,
+  previous: MapEntry | undefined,
+  hasInputs: boolean,
+): string[] {
+  const doubts = doubt === undefined ? [] : [doubt]
+  if (previous === undefined) return doubts
+  if (!hasInputs && doubt === undefined && typeof value !== typeof previous.value) {
+    doubts.push(
+      `changes its type from ${typeof previous.value} to ${typeof value}, which programs may refuse`,
+    )
+  }
+  if (expiresMs === undefined && previous.expiresInMs !== undefined) {
+    doubts.push(`would never expire, while the present one expires in ${age(previous.expiresInMs)}`)
+  }
+  return doubts
+}
