@@ -49,7 +49,7 @@ const IMPORTS_ONLY = {
   [FILES_ENTRY]: `protocol/ src/host/system/ src/libraries/kit.ts src/libraries/files/ ${UPDATES}`,
   'project/':
     'protocol/ src/errors.ts src/base/ src/node/flag-options.ts src/node/devices/list-editor.ts src/node/security/key-text.ts',
-  'json/': `protocol/base/ src/index.ts ${LIBRARY_ENTRIES}`,
+  'json/': `protocol/base/ src/base/nearest-name.ts src/index.ts ${LIBRARY_ENTRIES}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
   [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/reporting/ src/node/security/ sim/scenarios/files/`,
