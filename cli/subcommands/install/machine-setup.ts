@@ -437,7 +437,7 @@ function loopbackWarnings(folder: string, flags: InstallFlags, settings: Setting
   if (settings.variables.some(([name]) => name === 'LYRE_INTERFACE')) return []
   return filesOnLoopback(folder, sentFilesOf(flags, settings)).map(
     (file) =>
-      `${file} has interface: '127.0.0.1', so no other machine will see it: remove that option, or add --env LYRE_INTERFACE=wlan0`,
+      `${file} has interface: '127.0.0.1', so no other machine will see it: remove that option, or set LYRE_INTERFACE ("env" in a project file, otherwise --env LYRE_INTERFACE=wlan0)`,
   )
 }
 
@@ -476,7 +476,7 @@ function networkWarnings({ folder, flags }: Setup, settings: Settings): string[]
     ...keylessWarnings(folder, sentFilesOf(flags, settings)),
     ...withheld.map(
       ({ flag, variable }) =>
-        `${flag.split(' ')[0]} applies only to this command: if the services need it too, add --env ${variable}=...`,
+        `${flag.split(' ')[0]} applies only to this command: if the services need it too, set ${variable} ("env" in a project file, otherwise --env ${variable}=...)`,
     ),
   ]
 }
