@@ -1,8 +1,8 @@
 // Guesses the programs and the build of a project that has no project file yet. It runs nothing.
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
-import { parse } from 'jsonc-parser'
+import { readCompilerOptions } from './compiler-options.ts'
 
 const SOURCE = /\.([cm]?[jt]s|py)$/
 const TYPESCRIPT = /\.([cm]?)ts$/
@@ -23,9 +23,12 @@ export interface Survey {
   readonly programs: readonly string[]
 }
 
-/** @returns undefined if the folder has no code. */
-export function surveyProject(root: string): Survey | undefined {
-  const options = readCompilerOptions(join(root, 'tsconfig.json'))
+/**
+ * @param build the script `build` of package.json.
+ * @returns undefined if the folder has no code.
+ */
+export function surveyProject(root: string, build = ''): Survey | undefined {
+  const options = readCompilerOptions(root, build)
   const outputs = [...OUTPUT_FOLDERS, options?.outDir]
   const all = sourcesIn(root, '.')
   if (all.length === 0) return undefined
@@ -105,19 +108,4 @@ function commonFolder(files: readonly string[]): string {
     folder = posix.dirname(folder)
   }
   return folder
-}
-
-interface CompilerOptions {
-  readonly outDir: string | undefined
-  readonly rootDir: string | undefined
-  readonly noEmit: boolean
-}
-
-function readCompilerOptions(file: string): CompilerOptions | undefined {
-  if (!existsSync(file)) return undefined
-
-  const { outDir, rootDir, noEmit } = Object(parse(readFileSync(file, 'utf8'))?.compilerOptions)
-  const folderOf = (path: unknown): string | undefined =>
-    typeof path === 'string' ? posix.join(path, '.') : undefined
-  return { outDir: folderOf(outDir), rootDir: folderOf(rootDir), noEmit: noEmit === true }
 }

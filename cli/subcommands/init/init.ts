@@ -66,7 +66,7 @@ function init(settings: InitSettings, io: ProcessIo, folder: string): Promise<nu
     const found = readManifest(join(root, 'package.json'))
     const name = plainNameOf(basename(String(found?.name ?? root)))
     const target = { ...hooks, root, name, manifest: found ?? { name, private: true } }
-    const survey = surveyProject(root)
+    const survey = surveyProject(root, target.manifest.scripts?.build)
     if (survey === undefined) await createStarter(target, settings, io)
     else describePrograms(target, survey)
 

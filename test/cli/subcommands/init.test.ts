@@ -86,6 +86,22 @@ for (const [kind, files, wanted] of [
     },
     ['npm run build', 'lib', 'index: index.js', 'lock: lock/main.mjs'],
   ],
+  ...['nest build', 'tsc -p tsconfig.build.json'].map(
+    (build) =>
+      [
+        `the build ${build}`,
+        {
+          'package.json': { scripts: { build } },
+          'tsconfig.json': { compilerOptions: { outDir: './dist', rootDir: '.' } },
+          'tsconfig.build.json': {
+            extends: './tsconfig.json',
+            compilerOptions: { rootDir: './src' },
+          },
+          'src/main.ts': NODE,
+        },
+        ['npm run build', 'dist', 'main: main.js'],
+      ] as const,
+  ),
   [
     'TypeScript that is only checked',
     { 'tsconfig.json': { compilerOptions: { noEmit: true } }, 'src/door.ts': NODE },
