@@ -45,6 +45,8 @@ export interface InstallationFacts {
   readonly programs?: readonly string[] | undefined
   /** The name of the package in the active version and at the last installation. */
   readonly packageNames?: readonly string[] | undefined
+  /** A hash of the active version without the dates of its files. updates() adds it. */
+  readonly content?: string | undefined
   /** The project's main file at the time when the installation's main file was chosen. */
   readonly defaultMain?: string | undefined
   /** The installed programs. A digest is empty if its value may be a secret. */
@@ -80,6 +82,7 @@ const INSTALLATION_GRAMMAR: Grammar<InstallationFacts> = {
   builds: isStringList,
   programs: isStringList,
   packageNames: isStringList,
+  content: (value) => typeof value === 'string',
   defaultMain: (value) => typeof value === 'string',
   services: (value) => Array.isArray(value) && value.every(isService),
   settings: isStringRecord,

@@ -1,6 +1,7 @@
 // Checks the health of a machine over the network, as `lyre status` does.
 
 import type { Peer, PeerStatus, Problem } from '../../../src/index.ts'
+import type { Installation } from '../../../src/libraries/files/index.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import { addressOf, programsAt } from '../../shared/program-nodes.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
@@ -89,9 +90,21 @@ export async function awaitHealth(
 export function describeSplit(
   all: readonly Pick<PeerStatus, 'peer' | 'version'>[],
   names: ReadonlySet<string>,
+  installations: readonly Pick<Installation, 'peer' | 'content'>[] = [],
 ): string | undefined {
   const known = all.filter(({ peer, version }) => names.has(peer.name) && version)
   if (new Set(known.map(({ version }) => version)).size < 2) return undefined
+
+  // Versions whose files differ only in their dates have different ids, but the same content.
+  const contents = new Set(
+    known.map(({ peer }) => installations.find((one) => one.peer.uuid === peer.uuid)?.content),
+  )
+  const isCertain = !contents.has(undefined)
+  if (isCertain && contents.size === 1) return undefined
+
+  const doubt = isCertain
+    ? ''
+    : '. Their code may be the same, because the dates of files are part of a version'
   const listed = known.map(({ peer, version }) => `${peer.name} ${version}`).sort()
-  return `the machines run different versions (${listed.join(', ')}): send the same one to all with lyre deploy. Their code may be the same, because the dates of files are part of a version`
+  return `the machines run different versions (${listed.join(', ')}): send the same one to all with lyre deploy${doubt}`
 }

@@ -139,7 +139,8 @@ async function installHosts(
     if (failed.length > 0 || results.size === 0) return 1
     const [{ state, group = '' }] = [...results.values()] as [Result]
     if (state === 'ok' && !flags.local) {
-      const split = results.size > 1 && (await compare(flags, { ...io, signal }, names))
+      const split =
+        results.size > 1 && (await compare(flags, { ...io, signal }, names, { group, name: app }))
       if (split) warn(sanitize(split))
       const words = [
         folder,

@@ -2,6 +2,7 @@
 
 import { posix } from 'node:path'
 import {
+  findInstallations,
   listVersion,
   type Proof,
   planNativePackages,
@@ -579,13 +580,18 @@ export async function compare(
   flags: InstallFlags,
   io: ProcessIo,
   names: ReadonlySet<string>,
+  { group, name }: { readonly group: string; readonly name: string },
 ): Promise<string | undefined> {
   let warning: string | undefined
-  await visit(networkFlags(flags), io, async ({ lyre, signal }) => {
+  await visit({ ...networkFlags(flags), isObserver: true }, io, async ({ lyre, signal }) => {
     const watch = lyre.watchStatus()
     await lyre.start({ signal })
-    await lyre.synced({ signal, timeoutMs: flags.wait ?? WAIT_MS })
-    warning = describeSplit(watch.list(), names)
+    const limits = { signal, timeoutMs: flags.wait ?? WAIT_MS }
+    const [{ items }] = await Promise.all([
+      findInstallations(lyre, group, name, limits),
+      lyre.synced(limits),
+    ])
+    warning = describeSplit(watch.list(), names, items)
     return 0
   })
   return warning

@@ -70,6 +70,7 @@ export async function installProject(
       run.flags,
       run.io,
       new Set(project.machines.map(({ name }) => name)),
+      project,
     )
     if (split) hooks.warn(sanitize(split))
     hooks.print(`Send the next version with: ${commandFor(project, 'deploy')}`)

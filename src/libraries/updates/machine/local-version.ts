@@ -7,7 +7,6 @@ import {
 } from '../../../../protocol/files/ancestry.ts'
 import {
   decodeManifest,
-  type Manifest,
   offerKey,
   seriesOf,
   TITLE_LENGTH_MAX,
@@ -31,6 +30,7 @@ import { type Snapshot, Sources } from '../../files/source-reader.ts'
 import { SourceTree } from '../../files/source-tree.ts'
 import { type Host, type OptionNames, UsageError } from '../../kit.ts'
 import { dataPathOf } from '../deploy/snapshot.ts'
+import { contentDigest } from './content-digest.ts'
 import { Installer } from './installer.ts'
 import type { PutAside, Update } from './options.ts'
 import type { Place, VersionSource } from './version-source.ts'
@@ -130,7 +130,7 @@ export async function installFolder(
     await installer.resumeWithoutTrial()
     const { state } = installer
     const data = await dataPathsOf(store, folder, state, options.data)
-    const same = await sameManifest(versions, state, decodeManifest(snapshot.manifest))
+    const same = await sameManifest(store, versions, state, snapshot.manifest)
     const encoded = same ?? snapshot.manifest
     const manifest = decodeManifest(encoded)
     const { replaces = [] } = options
@@ -289,16 +289,15 @@ async function findRoot(
 
 /** The current version's manifest if it equals `manifest`. Dates are ignored, because copying often changes them. */
 async function sameManifest(
+  store: FileStore,
   versions: VersionStore,
   { current }: UpdateState,
-  manifest: Manifest,
+  manifest: Uint8Array,
 ): Promise<Uint8Array | undefined> {
-  const describe = ({ files, folders, links, hashes }: Manifest): string =>
-    JSON.stringify([files, folders, links, hashes.join()], (key, value) =>
-      key === 'modifiedAt' ? 0 : value,
-    )
   const stored = current && (await versions.manifestOf(current))
-  return stored && describe(decodeManifest(stored)) === describe(manifest) ? stored : undefined
+  return stored && contentDigest(store, stored) === contentDigest(store, manifest)
+    ? stored
+    : undefined
 }
 
 async function copyPieces(

@@ -49,7 +49,7 @@ export class Originals {
 
   /** The fact `ignored` of a version. Damaged originals have none, so that an update can go on. */
   async ignoredIn(version: Version | undefined): Promise<Set<string>> {
-    const encoded = version && (await this.#readManifest(version))
+    const encoded = version && (await this.readManifest(version))
     if (version === undefined || encoded === undefined) return new Set()
     const reading = factsIn(this.#root.store, this.folderOf(version), decodeManifest(encoded))
     return new Set((await reading.catch(() => undefined))?.ignored)
@@ -89,7 +89,7 @@ export class Originals {
 
   async saveManifest(version: Version, encoded: Uint8Array): Promise<void> {
     const { disk, path } = this.#root
-    if ((await this.#readManifest(version)) === undefined) {
+    if ((await this.readManifest(version)) === undefined) {
       await disk.writeFile(this.#manifestPath(version), encoded, { mode: 0o600 })
     }
     await disk.sync(this.#manifestPath(version))
@@ -98,7 +98,7 @@ export class Originals {
 
   /** The encoded manifest whose hash is the id of the version, if it is available. It never rejects. */
   async manifestOf(version: Version): Promise<Uint8Array | undefined> {
-    const stored = await this.#readManifest(version)
+    const stored = await this.readManifest(version)
     if (stored !== undefined) return stored
     // Rebuilding fails if the release folder was changed or removed. Peers then have to send the manifest.
     const rebuilt = await this.#rebuildManifest(version).catch(() => undefined)
@@ -148,7 +148,7 @@ export class Originals {
     return bytes === file.bytes && modifiedAt === (file.modifiedAt ?? modifiedAt) ? path : undefined
   }
 
-  async #readManifest(version: Version): Promise<Uint8Array | undefined> {
+  async readManifest(version: Version): Promise<Uint8Array | undefined> {
     const { bestEffort, disk } = this.#root
     const path = this.#manifestPath(version)
     const encoded = await bestEffort.attempt(`read ${path}`, orAbsent(disk.readFile(path)))

@@ -32,6 +32,7 @@ import {
   UsageError,
   warnOfUnknownOptions,
 } from '../../kit.ts'
+import { contentDigest } from './content-digest.ts'
 import { orAbsent, targetAt } from './fs-helpers.ts'
 import { UPDATE_OPTIONS, type Update, type UpdateOptions } from './options.ts'
 import { UpdatesStatus } from './status.ts'
@@ -70,6 +71,8 @@ export class Updates {
   /** Serializes the runs, so that one begins only when the previous one has unlocked the folder. */
   readonly #jobs = new SerialQueue()
   #run: Run | undefined
+  /** The digest of the installation's active version. */
+  #content: string | undefined
 
   /** Use updates(). */
   constructor(tools: VersionsDisk, lyre: Lyre, group: string, options: UpdateOptions) {
@@ -141,8 +144,28 @@ export class Updates {
     const facts = readInstallation(this.#options.installation)
     if (facts === undefined) return
     const key = installationKey(placeOf(`${this.#options.to} ${facts.name}`), this.#group)
-    if (isOpen) lyre.set(key, { ...facts }, { group: this.#group })
+    if (isOpen)
+      lyre.set(
+        key,
+        { ...facts, ...(this.#content && { content: this.#content }) },
+        { group: this.#group },
+      )
     else lyre.set(key, undefined)
+  }
+
+  /** Adds the content of the active version to the facts, if this is the installed application. */
+  async #announceContent(run: Run, updater: Updater, versions: VersionStore): Promise<void> {
+    const { name, current } = updater.state
+    if (current === undefined || name !== this.#options.installation?.name) return
+
+    // Without the fact, peers compare the ids of versions.
+    const content = await versions.originals
+      .readManifest(current)
+      .then((manifest) => manifest && contentDigest(this.#tools.store, manifest))
+      .catch(() => undefined)
+    if (run.scope.isClosed || updater.state.current?.id !== current.id) return
+    this.#content = content
+    this.#announceInstallation(true)
   }
 
   #begin(): void {
@@ -360,6 +383,7 @@ export class Updates {
   #add(run: Run, rootName: string, state: UpdateState): Updater {
     const options = this.#options
     const { store } = this.#tools
+    const versions = new VersionStore(this.#tools, options.to, rootName)
     const context = {
       hub: this.#hub,
       options,
@@ -369,10 +393,15 @@ export class Updates {
       hasTrial: options.trial !== undefined,
       path: store.join(options.to, rootName),
       status: run.status.of(rootName, state),
-      report: (update: Update) => this.#report(update),
+      report: (update: Update): void => {
+        this.#report(update)
+        if (update.state === 'done' || update.state === 'failed')
+          void this.#announceContent(run, updater, versions)
+      },
     }
-    const updater = new Updater(context, new VersionStore(this.#tools, options.to, rootName), state)
+    const updater = new Updater(context, versions, state)
     run.updaters.set(rootName, updater)
+    void this.#announceContent(run, updater, versions)
     return updater
   }
 

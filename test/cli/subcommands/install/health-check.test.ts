@@ -25,3 +25,16 @@ t.test('installed machines with different versions get a warning', async (t) => 
   t.match(describeSplit(all, new Set('abc')), '(a new, b new, c old): send the same one')
   t.equal(describeSplit(all, new Set(['a', 'b', 'program'])), undefined)
 })
+
+t.test('versions with the same content get no warning', async (t) => {
+  const all = ['a', 'b'].map((name) => ({ peer: { name, uuid: name }, version: name }))
+  const split = (...contents) =>
+    describeSplit(
+      all,
+      new Set('ab'),
+      all.map(({ peer }, index) => ({ peer, content: contents[index] })),
+    )
+  t.equal(split('one', 'one'), undefined)
+  t.match(split('one', 'two'), /with lyre deploy$/)
+  t.match(split('one', undefined), /may be the same/)
+})

@@ -42,3 +42,27 @@ t.test('a trial knows of --back, also on a machine that never had that version',
   await site.deploy(undefined)
   t.same(trials, ['two false', 'one true'])
 })
+
+t.test('a machine announces the content of its version, whatever its dates', async (t) => {
+  const site = await createSite(['a'])
+  const options = { installation: { name: 'app' } }
+  await site.on('b', options)
+  const announced = async () => {
+    await site.simulation.run(60_000)
+    return installationsOf(site.nodes.a, 'G', 'app')[0].content
+  }
+  const deploy = async (text: string) => ({
+    id: (await site.deploy(text)).id,
+    content: await announced(),
+  })
+
+  const first = await deploy('one')
+  t.not((await deploy('two')).content, first.content)
+  const again = await deploy('one')
+  t.not(again.id, first.id)
+  t.equal(again.content, first.content)
+
+  await site.nodes.b.stop()
+  await site.on('b', options)
+  t.equal(await announced(), first.content, 'also after a restart')
+})
