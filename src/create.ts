@@ -26,6 +26,7 @@ export function createLyre(options: LyreOptions = {}): Lyre {
  * - It prints warnings to standard error, unless the program has a handler for `warning`.
  * - SIGINT, SIGTERM and SIGHUP stop the node. The process then ends, after two more seconds at the latest. If the stop takes
  *   more than a second, another signal ends the process at once.
+ *   With `handleSignals: false`, the program owns the shutdown instead.
  *
  * Add handlers before the next `await`, so that they get all events after the first `start`.
  * @throws UsageError if an option or a variable is wrong; the errors of start().
@@ -36,7 +37,7 @@ export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
     return file === undefined ? undefined : readNetworkKey(file)
   }
   const lyre = createLyre(withVariables(options, userVariables, userKey))
-  await startAsProgram(lyre, (type, listener) => listen(lyre, type, listener))
+  await startAsProgram(lyre, (type, listener) => listen(lyre, type, listener), options)
   return lyre
 }
 

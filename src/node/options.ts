@@ -94,6 +94,12 @@ export interface LyreOptions {
    */
   readonly awaitInterface?: boolean | undefined
   /**
+   * Whether startLyre() stops the node and ends the process on a signal. Set it to false if a
+   * framework or your program owns the shutdown, and call stop() there. createLyre() never handles
+   * signals. Default: true.
+   */
+  readonly handleSignals?: boolean | undefined
+  /**
    * The interfaces to use: a name (`eth0`), an address, a network (`10.0.0.0/8`, `fd00::/8`), or a pattern with `*` and
    * `?`; one or several. `!docker*` excludes. `127.0.0.1` or `localhost` stays on this machine. Default: all that reach
    * a network; `diagnostics()` has the reasons.

@@ -119,6 +119,7 @@ export function resolveOptions(given: LyreOptions, stableId?: string): Settings 
   const from = checkInteger('mailboxPort', ports.from, { min: portMin, max: 65_535 })
   warnOfUnknownOptions(undefined, 'mailboxPort', ports, { from: true, to: true })
   const timeouts = resolveTimeouts(options)
+  checkType('handleSignals', options.handleSignals, 'boolean')
   return {
     name: options.name === undefined ? undefined : checkText('name', options.name),
     headers: resolveHeaders(options, stableId),
@@ -180,6 +181,7 @@ const OPTIONS: OptionNames<LyreOptions> = {
   ipv6: true,
   interface: true,
   awaitInterface: true,
+  handleSignals: true,
   mailboxPort: true,
   advertise: true,
   gossipBind: true,

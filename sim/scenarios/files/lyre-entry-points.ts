@@ -81,7 +81,7 @@ function onMachine(real: typeof Main, machine: Machine, parts: EntryParts): Part
     async startLyre(options = {}) {
       const { process } = parts
       const lyre = machine.createLyre(options, (all) => withVariables(all, process.env, userKey))
-      await startAsProgram(lyre, (type, listener) => listen(lyre, type, listener), process)
+      await startAsProgram(lyre, (type, listener) => listen(lyre, type, listener), options, process)
       return lyre
     },
     savedNetworkKey() {

@@ -22,7 +22,8 @@ const DEV_EXIT_MS = 50
 const REPEAT_MS = 1_000
 
 /**
- * Starts the node. While the node is running, a signal stops it and ends the process.
+ * Starts the node. While the node is running, a signal stops it and ends the process, unless
+ * `handleSignals` is false.
  * @param listen adds a listener that the handlers of the program cannot disturb.
  * @param own the process of the program. In a simulation it is not the real one.
  * @throws the errors of start().
@@ -30,6 +31,7 @@ const REPEAT_MS = 1_000
 export async function startAsProgram(
   node: ProgramNode,
   listen: (type: 'start' | 'stop', listener: () => void) => unknown,
+  { handleSignals = true }: { readonly handleSignals?: boolean | undefined },
   own: ProgramProcess = process,
 ): Promise<void> {
   node.on('warning', ({ text }) => {
@@ -37,6 +39,8 @@ export async function startAsProgram(
     const line = `${node.name}: ${text}`.replaceAll(/\p{Cc}/gu, ' ')
     if (node.listenerCount('warning') === 1) console.error(line)
   })
+  if (!handleSignals) return await node.start()
+
   let isListening = false
   const unlisten = () => {
     isListening = false

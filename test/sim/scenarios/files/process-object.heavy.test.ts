@@ -77,6 +77,14 @@ t.test(
   },
 )
 
+t.test('with handleSignals: false, the node runs until the program stops it', async (t) => {
+  const main = `${START}; const lyre = await startLyre({ handleSignals: false })
+    lyre.on('stop', () => console.log('stops'))
+    process.on('SIGTERM', () => setTimeout(() => { console.log('saved'); lyre.stop() }, 3_000))`
+  const more = (_, { copies }) => setTimeout(() => copies[0].kill(), 1_000)
+  t.same((await playFile(writeProject(t, main), { more })).output, ['saved', 'stops'])
+})
+
 t.test(
   'a signal reaches its listeners, stops the node of startLyre(), or ends the process',
   async (t) => {
