@@ -15,6 +15,7 @@ import {
   moduleDeclarations,
   optionalPackages,
   sourceList,
+  typeOnlyExports,
   typeScript,
 } from './tools/build/plugins.mjs'
 
@@ -113,7 +114,7 @@ const declarations = {
       ([name, source]) => [name, `dist-types/${source.replace(/ts$/, 'd.ts')}`],
     ),
   ),
-  plugins: [dts(), moduleDeclarations(Object.keys(ADAPTERS))],
+  plugins: [dts(), typeOnlyExports(), moduleDeclarations(Object.keys(ADAPTERS))],
   output: {
     dir: 'dist',
     entryFileNames: '[name].d.ts',

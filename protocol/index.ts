@@ -21,7 +21,7 @@ export {
   type Uuid,
   utf8,
   uuidToBytes,
-  type Writer,
+  Writer,
 } from './base/bytes.ts'
 export {
   canonicalEndpoint,
@@ -179,14 +179,14 @@ export type {
 } from './peers/effects.ts'
 export { Harmony, type RunningSync } from './peers/harmony.ts'
 export type { ConnectionId } from './peers/link-state.ts'
-export type {
-  KeptMessages,
+export {
+  type KeptMessages,
   Mailbox,
-  Mark,
-  MessageCounts,
-  QueuedMessage,
-  Wire,
-  Withdrawal,
+  type Mark,
+  type MessageCounts,
+  type QueuedMessage,
+  type Wire,
+  type Withdrawal,
 } from './peers/mailbox.ts'
 export type {
   KnownAnswers,

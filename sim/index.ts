@@ -34,14 +34,14 @@ export type {
   Timer,
   WriteOptions,
 } from '../src/host/host.ts'
-export type {
+export {
   Collector,
-  CollectorEvents,
-  CollectorOptions,
+  type CollectorEvents,
+  type CollectorOptions,
 } from '../src/node/collector/collector.ts'
 export type { LogLine, LogLineNode, LogLineRecord } from '../src/node/log/lines.ts'
-export type { Lyre } from '../src/node/lyre.ts'
-export type { NetworkKey } from '../src/node/security/network-key.ts'
+export { Lyre } from '../src/node/lyre.ts'
+export { NetworkKey } from '../src/node/security/network-key.ts'
 export type { Action } from '../src/node/simulation-hooks.ts'
 export type {
   LastingFault,
@@ -112,7 +112,7 @@ export { type MachineOrNode, Simulation, type Statistics } from './simulation.ts
 export { check } from './sweeps/check.ts'
 export type { CheckOptions, CheckResult } from './sweeps/check-types.ts'
 export type { FileLoss } from './world/disk/power-cut-report.ts'
-export type { DiskSnapshot, SimulatedDisk } from './world/disk/simulated-disk.ts'
+export { type DiskSnapshot, SimulatedDisk } from './world/disk/simulated-disk.ts'
 export type {
   ActionRecord,
   ConnectionRecord,

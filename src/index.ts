@@ -15,7 +15,7 @@ import { Collector, type CollectorOptions, checkLevel } from './node/collector/c
 import { LogWatch } from './node/collector/log-watch.ts'
 import { readVariable } from './node/flag-options.ts'
 import { type LogStream, logSink } from './node/log/stream.ts'
-import type { Lyre } from './node/lyre.ts'
+import { Lyre } from './node/lyre.ts'
 import {
   openPairingAt,
   type Pairing,
@@ -100,11 +100,11 @@ export type {
 export { loadFile, saveFile } from './host/saving/save-file.ts'
 export type { Variables } from './host/system/user-key-path.ts'
 export { userKeyFile } from './host/system/user-key-path.ts'
-export type {
+export {
   Channel,
-  ChannelEvents,
-  ChannelMessage,
-  Withdrawal,
+  type ChannelEvents,
+  type ChannelMessage,
+  type Withdrawal,
 } from './node/channels/channel.ts'
 export type { CollectorEvents, CollectorOptions } from './node/collector/collector.ts'
 export { LogWatch, type LogWatchEvents } from './node/collector/log-watch.ts'
@@ -183,7 +183,7 @@ export {
   type MetricSample,
   type Metrics,
 } from './node/status/metrics.ts'
-export type { PeerStatus, StatusWatch, StatusWatchEvents } from './node/status/status-watch.ts'
+export { type PeerStatus, StatusWatch, type StatusWatchEvents } from './node/status/status-watch.ts'
 export type {
   WireConfirmation,
   WireEvent,
@@ -206,7 +206,7 @@ export type {
   PatternOf,
 } from './node/values/key-schemas.ts'
 export type { OwnValue, ValueOptions } from './node/values/values.ts'
-export type { Collector, Lyre }
+export { Collector, Lyre }
 
 /** The files of this machine. A node has them as `lyre.disk`, which is virtual in a simulation. */
 export const disk: Disk = systemHost.disk

@@ -83,6 +83,32 @@ export function entryFiles({ libraries, standIns, version }) {
   }
 }
 
+/**
+ * Restores the `type` of an entry's exports, which rollup-plugin-dts drops. Without it, a program
+ * that uses such a class as a value compiles, and then crashes.
+ */
+export function typeOnlyExports() {
+  const lists = /^export (type )?\{([^}]+)\}/gm
+  const itemsOf = (list) => list.split(',').map((item) => item.trim())
+  const nameOf = (item) => item.split(' ').at(-1)
+
+  return {
+    name: 'type-only-exports',
+    generateBundle(_, bundle) {
+      for (const entry of Object.values(bundle).filter(({ isEntry }) => isEntry)) {
+        const types = [...readFileSync(entry.facadeModuleId, 'utf8').matchAll(lists)]
+          .flatMap(([, type, list]) => itemsOf(list).filter((item) => type || /^type /.test(item)))
+          .map(nameOf)
+        const mark = (item) =>
+          types.includes(nameOf(item)) ? item.replace(/^(type )?/, 'type ') : item
+        entry.code = entry.code.replaceAll(lists, (whole, type, list) =>
+          type ? whole : `export { ${itemsOf(list).map(mark).join(', ')} }`,
+        )
+      }
+    },
+  }
+}
+
 /** TypeScript reads the imports of a `.d.mts` file as those of an ES module. So the declarations of an adapter have that ending too. */
 export function moduleDeclarations(names) {
   return {

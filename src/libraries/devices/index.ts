@@ -14,7 +14,7 @@ import { type Founded, type InitOptions, initDevicesAt } from './init-devices.ts
 import { createInvitationAt, type InvitationTerms } from './invitation-file.ts'
 import { type AcceptOptions, acceptInvitationAt } from './invitation-newcomer.ts'
 import { type AdmitOptions, admitInvitedAt, type Places } from './invitation-owner.ts'
-import { openRecoveryAt, type Recovery, type RecoveryOptions } from './recovery.ts'
+import { openRecoveryAt, Recovery, type RecoveryOptions } from './recovery.ts'
 
 export { RIGHTS, type Right, type Rule } from '../../../protocol/devices/rights.ts'
 export type { Some } from '../../node/devices/list-editor.ts'
@@ -23,14 +23,14 @@ export type { DeviceChanges } from './devices.ts'
 export type { Founded, InitOptions, KeyFiles } from './init-devices.ts'
 export type { Spread, SpreadOptions } from './list-propagation.ts'
 export type { DeviceListing, ListedDevice, ListedRole } from './listing.ts'
-export type {
-  AcceptOptions,
-  AdmitOptions,
+export {
+  type AcceptOptions,
+  type AdmitOptions,
   Devices,
-  InvitationTerms,
-  Places,
+  type InvitationTerms,
+  type Places,
   Recovery,
-  RecoveryOptions,
+  type RecoveryOptions,
 }
 
 const HERE: PairingPlace = {

@@ -93,13 +93,13 @@ export type { ReviewOptions, VersionReview } from '../updates/deploy/version-rev
 export type { SignVersionOptions } from '../updates/deploy/version-signing.ts'
 export type { InstalledVersion, InstallVersionOptions } from '../updates/machine/local-version.ts'
 export type { PutAside, Trial, Update, UpdateOptions } from '../updates/machine/options.ts'
-export type { Updates } from '../updates/machine/updates.ts'
+export { Updates } from '../updates/machine/updates.ts'
 export { IncompleteFetchError, OfferEndedError } from './errors.ts'
 export type { FetchProgress } from './fetch.ts'
 export type { FleetFailure, FleetMember } from './fleet-view.ts'
-export type { FetchedFile, FetchOptions, Offer, ReadFileOptions } from './offer.ts'
+export { type FetchedFile, type FetchOptions, Offer, type ReadFileOptions } from './offer.ts'
 export type { Holder } from './served-version.ts'
-export type { PublishOptions, Share } from './share.ts'
+export { type PublishOptions, Share } from './share.ts'
 export type { ReadProgress } from './source-reader.ts'
 
 /**
