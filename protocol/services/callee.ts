@@ -110,8 +110,7 @@ export class Callee {
   readonly #callers = new Map<Uuid, CallerRecord>()
   readonly #arrived = new Queue<IncomingCall>()
   readonly #gate = new DeadlineGate<IncomingCall>({
-    probe: (call, now) =>
-      this.#send(call, encodeCallMessage({ type: 'probe', id: call.id, sentAt: Math.floor(now) })),
+    probe: (call, now) => this.#probe(call, now),
     pass: (call) => this.#arrived.push(call),
   })
   readonly #methodLocks = new MethodLocks<IncomingCall>()
@@ -242,8 +241,11 @@ export class Callee {
   next(now = 0): IncomingCall | undefined {
     for (let call = this.#arrived.shift(); call !== undefined; call = this.#arrived.shift()) {
       const single = this.#services.get(call.service)
-      if (call.isAborted || now > call.expiresAt) this.#remove(call)
-      else if (single === undefined)
+      if (call.isAborted || now > call.expiresAt) {
+        // A caller that limits only the start still waits, and gives up on a late probe.
+        this.#probe(call, now)
+        this.#remove(call)
+      } else if (single === undefined)
         this.#refuse(call, 'unserved', `does not serve ${call.service}`)
       else if (!single.has(call.method) || call.hasTurn || this.#methodLocks.take(call)) {
         call.isRunning = true
@@ -399,6 +401,10 @@ export class Callee {
     } else if (this.#methodLocks.leave(call)) this.#remove(call)
     // The call is still queued, and next() will remove it. Forget its id now: it has not run, so the caller may resend it.
     else this.#leaveCaller(call)
+  }
+
+  #probe(call: IncomingCall, now: number): void {
+    this.#send(call, encodeCallMessage({ type: 'probe', id: call.id, sentAt: Math.floor(now) }))
   }
 
   #refuse(call: IncomingCall, code: string, text: string): void {

@@ -36,6 +36,8 @@ export interface CallRequest {
   /** Whether arguments and results have to keep types beyond JSON (calls.md 5). Default: false. */
   readonly isExact?: boolean | undefined
   readonly timeoutMs: number
+  /** Whether the method only has to start within `timeoutMs` (calls.md 7.5). Default: false. */
+  readonly limitsOnlyStart?: boolean | undefined
   /** How long to look for a peer that serves it. */
   readonly findMs: number
 }
@@ -107,6 +109,8 @@ export class OutgoingCall {
   isStream = false
   /** How many peers exited while they had it. */
   exitCount = 0
+  /** The method must not start after this time. */
+  readonly startBy: number
   timeoutAt: number
   findUntil: number
   firstSentAt = Number.POSITIVE_INFINITY
@@ -124,7 +128,8 @@ export class OutgoingCall {
     this.receiver = receiver
     this.content = content
     this.memoryBytes = (measureCallMessage(content) as CallHead).memoryBytes
-    this.timeoutAt = now + request.timeoutMs
+    this.startBy = now + request.timeoutMs
+    this.timeoutAt = this.startBy
     this.findUntil = now + request.findMs
   }
 }
@@ -326,12 +331,14 @@ export class Caller {
       const dueAt = isUnserved ? Math.min(call.findUntil, call.timeoutAt) : call.timeoutAt
       if (dueAt > now) this.#dueAt = Math.min(this.#dueAt, dueAt)
       else if (isUnserved) this.#fail(call, call.refusal ?? { type: 'unserved' })
-      else {
-        this.cancel(call)
-        call.receiver.handleFailure({ type: 'timeout', uuid })
-      }
+      else this.#timeOut(call, uuid)
     }
     this.handleRoom(now)
+  }
+
+  #timeOut(call: OutgoingCall, uuid: Uuid | undefined): void {
+    this.cancel(call)
+    call.receiver.handleFailure({ type: 'timeout', uuid })
   }
 
   #handleAnswer(
@@ -343,8 +350,12 @@ export class Caller {
       case 'probe': {
         const clock = new CalleeClock(message.sentAt, now)
         this.#clocks.set(uuid, clock)
-        if (now >= call.timeoutAt) break
-        const startBy = clock.convert(call.timeoutAt)
+        if (now >= call.startBy) {
+          if (call.request.limitsOnlyStart) this.#timeOut(call, uuid)
+          break
+        }
+        if (call.request.limitsOnlyStart) call.timeoutAt = Number.POSITIVE_INFINITY
+        const startBy = clock.convert(call.startBy)
         this.#handlers.send(uuid, encodeCallMessage({ type: 'confirm', id: call.id, startBy }))
         break
       }
@@ -382,6 +393,8 @@ export class Caller {
 
   /** No peer has the call any more: it goes to another one, or waits for one. */
   #moveOn(call: OutgoingCall, now: number): void {
+    call.timeoutAt = call.startBy
+    this.#dueAt = Math.min(this.#dueAt, call.timeoutAt)
     call.findUntil = now + call.request.findMs
     if (!this.#advance(call, now)) this.#wait(call)
   }
@@ -442,6 +455,10 @@ export class Caller {
       return this.#place(call, now)
     }
     call.places = call.places.length === 0 ? [server.uuid] : [...call.places, server.uuid]
+    if (call.request.limitsOnlyStart && !this.#clocks.has(server.uuid)) {
+      // An earlier Lyre starts the call without asking.
+      call.timeoutAt = Number.POSITIVE_INFINITY
+    }
     server.open++
     server.openBytes += call.memoryBytes
     call.firstSentAt = Math.min(call.firstSentAt, now)
@@ -449,7 +466,10 @@ export class Caller {
   }
 
   #sendDeadline({ timeoutAt, request }: OutgoingCall, uuid: Uuid): void {
-    const deadline = this.#clocks.get(uuid)?.renew(timeoutAt, request.timeoutMs)
+    const clock = this.#clocks.get(uuid)
+    const deadline = request.limitsOnlyStart
+      ? clock?.forceProbe(request.timeoutMs)
+      : clock?.renew(timeoutAt, request.timeoutMs)
     if (deadline === undefined) return
     this.#handlers.send(uuid, encodeCallMessage({ type: 'deadline', id: 0, ...deadline }))
   }

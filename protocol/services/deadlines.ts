@@ -36,6 +36,12 @@ export class CalleeClock {
     this.#sent = { startBy, timeoutMs }
     return this.#sent
   }
+
+  /** A deadline that has passed, so that the callee asks before it starts the next call. */
+  forceProbe(ms: number): Deadline {
+    this.#sent = undefined
+    return { startBy: 0, timeoutMs: toWire(Math.ceil(ms)) }
+  }
 }
 
 function toWire(ms: number): number {

@@ -4,6 +4,7 @@ import { isUuid, type Uuid } from '../../../protocol/base/bytes.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { CALLS_CHANNEL } from '../../../protocol/services/calls.ts'
 import {
+  type CallSite,
   checkNode,
   checkObject,
   type FindOptions,
@@ -18,11 +19,11 @@ import {
   warnOfUnknownOptions,
 } from '../kit.ts'
 import type { Server } from './announcements.ts'
-import { AnswerFiller } from './answer.ts'
+import { type Answer, AnswerFiller } from './answer.ts'
 import { Call } from './call.ts'
-import { callerHubOf } from './call-hub.ts'
+import { callerHubOf, type Hub } from './call-hub.ts'
 import { CallToAll, type Reply } from './call-to-all.ts'
-import { createRemote } from './remote-proxy.ts'
+import { type CallTarget, createRemote } from './remote-proxy.ts'
 import type { AnyService } from './service.ts'
 
 const ALL_OPTIONS = { timeoutMs: true, findMs: true, signal: true }
@@ -92,13 +93,28 @@ export function use<Methods extends object>(
   if (peer !== undefined && !isUuid(uuid) && (name ?? '') === '') {
     throw new UsageError(`peer has to be a peer, its uuid or its name, not ${String(peer)}`)
   }
-  return createRemote(service, { timeoutMs, findMs, signal, uuid, name }, (target, args, site) => {
-    const filler = new AnswerFiller()
-    const call = new Call(hub, target, filler, site)
-    filler.left = () => call.cancel()
-    call.start(args)
-    return filler.answer
-  }) as Remote<Methods>
+  return createRemote(service, { timeoutMs, findMs, signal, uuid, name }, (target, args, site) =>
+    startCall(hub, target, args, site),
+  ) as Remote<Methods>
+}
+
+/** Like use(), but a method only has to start within `timeoutMs`, and may then run for any time. */
+export function useWithStartTimeout(
+  lyre: Lyre,
+  service: AnyService,
+  options: AllOptions & Pick<CallTarget, 'name'>,
+): object {
+  return createRemote(service, options, (target, args, site) =>
+    startCall(callerHubOf(lyre), { ...target, limitsOnlyStart: true }, args, site),
+  )
+}
+
+function startCall(hub: Hub, target: CallTarget, args: readonly unknown[], site: CallSite): Answer {
+  const filler = new AnswerFiller()
+  const call = new Call(hub, target, filler, site)
+  filler.left = () => call.cancel()
+  call.start(args)
+  return filler.answer
 }
 
 /**

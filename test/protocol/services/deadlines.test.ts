@@ -10,7 +10,7 @@ const BOB = 'B'.repeat(32)
 const AHEAD_MS = 500_000
 const no = () => false
 
-function connect() {
+function connect({ limitsOnlyStart = false, hasClock = true } = {}) {
   const up = []
   const down = []
   const into = (list) => (_, content) => list.push(decodeCallMessage(content)) > 0
@@ -20,13 +20,13 @@ function connect() {
   )
   const callee = new Callee({ send: into(down), abort: no, resume: no })
   callee.serve('door', new Set(['move']))
-  caller.handleClock(BOB, AHEAD_MS, 0)
+  if (hasClock) caller.handleClock(BOB, AHEAD_MS, 0)
   caller.handleServices(BOB, { services: ['door'], running: 0 }, 0)
 
   const call = (method, now, timeoutMs = 2_000, isHeld = false) => {
     const request = { service: 'door', method, isIdempotent: false, timeoutMs, findMs: 0 }
     const receiver = { handleAnswer: no, handleFailure: no }
-    return caller.call(request, { args: [], receiver, isHeld }, now)
+    return caller.call({ ...request, limitsOnlyStart }, { args: [], receiver, isHeld }, now)
   }
   /** @returns the calls that start. */
   const deliver = (now) => {
@@ -99,4 +99,27 @@ t.test('a caller with a late timer sends no expired call (calls.md 2.8)', async 
 t.test('a catalog carries the time of its callee', async (t) => {
   const catalog = { type: 'catalog', id: 0, sentAt: 7, roomBytes: 1, value: [] } as const
   t.same(decodeCallMessage(encodeCallMessage(catalog)), catalog)
+})
+
+t.test('a limit on the start ends only a call that has not started (calls.md 7.5)', async (t) => {
+  const { caller, callee, call, deliver, answer } = connect({ limitsOnlyStart: true })
+  const first = call('move', 0)
+  const queued = call('move', 0)
+  t.same(deliver(1), [])
+  answer(2)
+  const [running] = deliver(3)
+  caller.handleTimeout(60_000)
+  t.notOk(first.aborted)
+
+  callee.finish(running, { type: 'end' }, AHEAD_MS + 60_000)
+  t.same(deliver(60_000), [])
+  answer(60_001)
+  t.ok(queued.aborted)
+})
+
+t.test('a limit on the start cuts off no call at an earlier Lyre (calls.md 7.5)', async (t) => {
+  const { caller, call } = connect({ limitsOnlyStart: true, hasClock: false })
+  call('move', 0)
+  caller.handleTimeout(60_000)
+  t.equal(caller.openCount, 1)
 })
