@@ -44,7 +44,10 @@ interface Sources {
   readonly readings: ReadonlyMap<string, readonly ValueRow[]>
 }
 
-/** The order is: nodes with trouble, with controls, with readings, other programs, the rest. */
+/**
+ * The order is: nodes with controls, with trouble, with readings, other programs, the rest.
+ * Controls come first, so that no trouble moves them under the user's finger.
+ */
 export function cardsOf(viewModel: ViewModel, sources: Sources): Card[] {
   const { nodes, statuses = [] } = viewModel
   const controlsOf = groupBy(viewModel.controls ?? [], ({ node }) => node)
@@ -71,7 +74,7 @@ export function cardsOf(viewModel: ViewModel, sources: Sources): Card[] {
     sources.overview,
   )
   const rank = ({ node, troubles, controls, rows }: Card): number =>
-    [troubles[0], controls[0], rows[0], node.kind === 'program', true].findIndex(Boolean)
+    [controls[0], troubles[0], rows[0], node.kind === 'program', true].findIndex(Boolean)
   return cards.sort(
     (one, other) => rank(one) - rank(other) || inOrder(one.node.name, other.node.name),
   )
