@@ -1,10 +1,13 @@
 /** Which controls the cards get, and how a control makes its calls. */
 
+import { mock } from 'node:test'
 import t from 'tap'
 import * as z from 'zod'
 import { NetworkError, typedValues } from '../../src/index.ts'
 import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { ControlCalls } from '../../web/page/controls/control-calls.ts'
+import { isOverdue, START_MS, startDeadline } from '../../web/page/operations/start-deadline.ts'
+import { cardsOf } from '../../web/page/overview/cards.ts'
 import { OwnCaller, PageCalls } from '../../web/server/operations/page-calls.ts'
 import { LiveView } from '../../web/server/view-models/live-view.ts'
 import { TABLE_START } from '../../web/shared/values.ts'
@@ -127,4 +130,67 @@ t.test('only the latest input waits behind an open call', async (t) => {
   t.same(await drag(['1', '1']), [['"1"'], undefined])
   t.same(await drag([1, 2], new Error('jammed')), [['1', '2'], 'Failed: jammed'])
   t.same((await drag([1, 2], new NetworkError('lost')))[0], ['1'])
+})
+
+t.test('a tap starts in time or never, and may then run for long', async (t) => {
+  const { simulation, host, ada } = await start(t)
+  let startCount = 0
+  serve(ada, defineService('blind'), {
+    move() {
+      startCount++
+      return new Promise((resolve) => simulation.schedule(60_000, resolve))
+    },
+  })
+  const calls = new PageCalls(host, new OwnCaller(host))
+  const move = { id: 1, node: ada.uuid, service: 'blind', method: 'move', args: [] }
+  const tap = (ageMs) => calls.invoke({ ...move, startBy: host.clock.uptime() + START_MS - ageMs })
+  const moved = tap(0)
+  await simulation.run(61_000)
+  t.match(await moved, { step: 'result' })
+  await t.rejects(tap(START_MS), /did not reach the server/)
+
+  simulation.partition([[host], [ada]])
+  const errors = []
+  tap(0).catch((error) => errors.push(error.reason))
+  await simulation.run(START_MS + 100)
+  t.match(errors, [/did not reach the device/])
+  simulation.heal()
+  await simulation.run(40_000)
+  t.equal(startCount, 1)
+})
+
+t.test('without an answer, the page drops a waiting tap and notices a silent server', async (t) => {
+  mock.timers.enable({ apis: ['setTimeout', 'Date'] })
+  const viewer = { clockOffsetMs: 0, viewModel: { now: 0 } }
+  const startBy = startDeadline(viewer)
+  const replies = []
+  const calls = new ControlCalls(
+    () => new Promise((resolve) => replies.push(resolve)),
+    () => {},
+  )
+  const taps = [1, 2].map((value) => calls.send({ service: 'room', method: 'set' }, [value]))
+  const overdue = [isOverdue(viewer, startBy)]
+  mock.timers.tick(START_MS + 1_000)
+  overdue.push(isOverdue(viewer, startBy))
+  viewer.viewModel.now = startBy
+  overdue.push(isOverdue(viewer, startBy))
+  mock.timers.reset()
+  t.same(overdue, [false, true, false])
+  t.match(calls.failure, /was not sent/)
+
+  replies[0]({ step: 'result' })
+  await Promise.all(taps)
+  t.equal(replies.length, 1)
+})
+
+t.test('no trouble changes the order of cards with controls', async (t) => {
+  const nodes = ['alarm', 'door', 'lamp'].map((name) => ({ id: name, name }))
+  const controls = [{ node: 'door' }, { node: 'lamp' }]
+  for (const node of nodes) {
+    const cards = cardsOf({ nodes, controls }, { troubles: [{ node }], readings: new Map() })
+    t.same(
+      cards.map((card) => card.node.name),
+      ['door', 'lamp', 'alarm'],
+    )
+  }
 })

@@ -113,6 +113,8 @@ export interface Invocation {
   readonly args: readonly string[]
   /** Whether to call also if an argument looks like a mistake. */
   readonly isConfirmed?: boolean | undefined
+  /** The server's `clock.uptime()` after which the method must not start. Default: no limit. */
+  readonly startBy?: number | undefined
 }
 
 /** A result for a user. */

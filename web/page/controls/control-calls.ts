@@ -3,22 +3,31 @@
 import type { ControlValue } from '../../shared/controls.ts'
 import type { CallReply, Invocation } from '../../shared/operations.ts'
 import type { TabLine } from '../../shared/tab-protocol.ts'
+import { redrawWhenOverdue, START_MS } from '../operations/start-deadline.ts'
 
-type Target = Pick<Invocation, 'node' | 'service' | 'method'>
+type Target = Pick<Invocation, 'node' | 'service' | 'method' | 'startBy'>
 type Arguments = readonly ControlValue[]
+
+interface Input {
+  readonly target: Target
+  readonly args: Arguments
+}
 
 /** Controls share the ids of a tab's calls with the Operate view, which counts from 1. */
 let lastId = 2 ** 30
 
 const UNANSWERED = 'The device did not answer. It may have acted or not.'
+const DROPPED = 'Your last input was not sent, because the one before it had not finished.'
 
 export class ControlCalls {
-  /** The arguments of the latest input, until its call has ended. */
-  wanted: Arguments | undefined
   /** Why the latest call has failed. */
   failure: string | undefined
   /** The id of the open call. */
   openId: number | undefined
+  /** The input of the open call. */
+  sent: Input | undefined
+  #waiting: Input | undefined
+  #dropTimer: ReturnType<typeof setTimeout> | undefined
   readonly #request: (command: TabLine) => Promise<CallReply>
   readonly #update: () => void
 
@@ -29,29 +38,51 @@ export class ControlCalls {
 
   /** Repeating the input of the open call, as a double tap does, makes no second call. */
   async send(target: Target, args: Arguments): Promise<void> {
-    this.wanted = args
+    this.#dropWaiting()
+    this.failure = undefined
+    if (this.sent === undefined || this.sent.args[0] !== args[0]) this.#wait({ target, args })
     this.#update()
-    if (this.openId !== undefined) return
+    if (this.sent !== undefined) return
 
-    while (this.wanted !== undefined) {
-      const sent: Arguments = this.wanted
-      this.failure = await this.#call(target, sent).then(() => undefined, explain)
-      // After a lost connection, the waiting input could arrive when it is long out of date.
-      if (this.failure === UNANSWERED || this.wanted?.[0] === sent[0]) this.wanted = undefined
+    while (this.#waiting !== undefined) {
+      this.sent = this.#waiting
+      this.#dropWaiting()
+      this.failure = undefined
+      const stopTimer = redrawWhenOverdue(this.#update)
+      await this.#call(this.sent).catch((error) => {
+        this.failure = explain(error)
+        if (this.failure === UNANSWERED) this.#dropWaiting()
+      })
+      stopTimer()
     }
+    this.sent = undefined
     this.openId = undefined
     this.#update()
   }
 
   /** Ends the open call, and drops the input that waits. */
   cancel(): void {
-    if (this.wanted === undefined) return
-    this.wanted = undefined
+    if (this.openId === undefined) return
+    this.#dropWaiting()
     // A server that has forgotten the tab has cancelled the call itself.
     this.#request({ cancelCall: this.openId }).catch(() => {})
   }
 
-  async #call(target: Target, values: Arguments): Promise<void> {
+  #wait(input: Input): void {
+    this.#waiting = input
+    this.#dropTimer = setTimeout(() => {
+      this.#dropWaiting()
+      this.failure = DROPPED
+      this.#update()
+    }, START_MS)
+  }
+
+  #dropWaiting(): void {
+    clearTimeout(this.#dropTimer)
+    this.#waiting = undefined
+  }
+
+  async #call({ target, args: values }: Input): Promise<void> {
     const id = ++lastId
     this.openId = id
     const args = values.map((value) => JSON.stringify(value))

@@ -3,6 +3,7 @@
 import { render, type VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Control } from '../../shared/controls.ts'
+import { isOverdue, startDeadline, UNREACHABLE } from '../operations/start-deadline.ts'
 import type { Card } from '../overview/cards.ts'
 import type { Viewer } from '../page-state.ts'
 import { label, plain } from '../text-formatting.ts'
@@ -45,12 +46,14 @@ function callsOf({ viewer, card, control }: ControlProps): ControlCalls {
 }
 
 function ControlRow(props: ControlProps): VNode {
-  const { card, control } = props
+  const { viewer, card, control } = props
   const { node, target, key, title } = control
   const calls = callsOf(props)
   const isBusy = calls.openId !== undefined
   const isSlow = useIsSlow(calls.openId)
   const obstacle = obstacleOf(props)
+  const startBy = calls.sent?.target.startBy
+  const failure = startBy !== undefined && isOverdue(viewer, startBy) ? UNREACHABLE : calls.failure
 
   // A door must not open minutes after the tap, when its node returns.
   const isGone = card.node.condition === 'gone'
@@ -65,7 +68,9 @@ function ControlRow(props: ControlProps): VNode {
           control={control}
           row={card.rows.find((row) => row.key === key)}
           isBusy={isBusy}
-          send={(...args) => target && void calls.send({ node, ...target }, args)}
+          send={(...args) =>
+            target && void calls.send({ node, ...target, startBy: startDeadline(viewer) }, args)
+          }
         />
       </fieldset>
       <small class="progress">
@@ -78,7 +83,7 @@ function ControlRow(props: ControlProps): VNode {
           </button>
         )}
       </small>
-      {!isBusy && calls.failure && <p role="alert">{plain(calls.failure, 500)}</p>}
+      {failure && <p role="alert">{plain(failure, 500)}</p>}
     </div>
   )
 }

@@ -1,10 +1,10 @@
 // The calls of this tab, and the progress of each.
 
-import { NetworkError } from '../../../src/errors.ts'
-import { CallError } from '../../../src/libraries/services/errors.ts'
+import type { CallError } from '../../../src/libraries/services/errors.ts'
 import type { CallReply, Invocation, ShownValue } from '../../shared/operations.ts'
 import type { Viewer } from '../page-state.ts'
 import type { CallRequest } from './call-form.ts'
+import { redrawWhenOverdue, startDeadline } from './start-deadline.ts'
 
 const ENDED_MAX = 5
 const VALUES_MAX = 50
@@ -18,6 +18,7 @@ export interface LoggedCall {
   readonly nodeName: string | undefined
   /** The wall-clock time at which the call was made. */
   readonly at: number
+  readonly startBy: number
   /** `lost`: the server has forgotten the tab. `ended`: the call returned a stream, which has finished. */
   state: 'waiting' | 'streaming' | 'done' | 'ended' | 'failed' | 'cancelled' | 'lost'
   /** The call's result or streamed values, newest first. */
@@ -59,13 +60,16 @@ export class CallLog {
   async call(request: CallRequest, nodeName: string | undefined): Promise<void> {
     if (this.isBusyWith(request)) return
     const id = ++this.#count
-    const invoke: Invocation = { ...request, id, isConfirmed: this.doubtsAbout(request).length > 0 }
+    const startBy = startDeadline(this.#viewer)
+    const isConfirmed = this.doubtsAbout(request).length > 0
+    const invoke: Invocation = { ...request, id, isConfirmed, startBy }
     const last = { json: JSON.stringify(request), at: performance.now(), doubts: [] }
     const call: LoggedCall = {
       id,
       request,
       nodeName,
       at: Date.now(),
+      startBy,
       state: 'waiting',
       values: [],
       valueCount: 0,
@@ -74,6 +78,8 @@ export class CallLog {
     this.calls = [call, ...this.calls.filter((each) => !forgotten.includes(each))]
     this.#last = last
     this.#update()
+
+    const stopTimer = redrawWhenOverdue(this.#update)
     try {
       const reply = await this.#viewer.request<CallReply>({ invoke })
       if (reply.step === 'doubts') {
@@ -83,6 +89,7 @@ export class CallLog {
     } catch (error) {
       if (isOpen(call)) Object.assign(call, failureOf(error as Error))
     }
+    stopTimer()
     this.#update()
   }
 
@@ -113,9 +120,10 @@ export class CallLog {
   }
 }
 
+/** Reads names and not classes, because the errors come from another script. */
 function failureOf(error: Error): Pick<LoggedCall, 'state' | 'error'> {
-  if (error instanceof NetworkError) return { state: 'lost' }
-  if (!(error instanceof CallError)) return { state: 'failed', error: error.message }
-  const code = error.code === 'failed' ? '' : ` (${error.code})`
-  return { state: 'failed', error: error.reason + code }
+  if (error.name === 'NetworkError') return { state: 'lost' }
+  if (error.name !== 'CallError') return { state: 'failed', error: error.message }
+  const { code, reason } = error as CallError
+  return { state: 'failed', error: code === 'failed' ? reason : `${reason} (${code})` }
 }

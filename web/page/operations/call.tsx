@@ -2,16 +2,18 @@
 
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
+import type { Viewer } from '../page-state.ts'
 import { clockTime, counted, plain } from '../text-formatting.ts'
 import { isOpen, type LoggedCall } from './call-log.ts'
 import { Name, Tag } from './list-components.tsx'
+import { isOverdue, UNREACHABLE } from './start-deadline.ts'
 
 export function Call(props: {
   readonly call: LoggedCall
-  readonly isConnected: boolean
+  readonly viewer: Viewer
   readonly onCancel: () => void
 }): VNode {
-  const { call, isConnected } = props
+  const { call, viewer } = props
   const { request, nodeName, at, state, values, valueCount, error } = call
   const card = useRef<HTMLLIElement>(null)
   const isWaiting = state === 'waiting'
@@ -24,7 +26,7 @@ export function Call(props: {
   const kind =
     state === 'failed' ? 'bad' : state === 'lost' || state === 'cancelled' ? 'warn' : undefined
   const notes = {
-    waiting: isConnected ? '' : 'The call goes on when the connection is back.',
+    waiting: isOverdue(viewer, call.startBy) ? UNREACHABLE : '',
     streaming: `${counted(valueCount, 'value')}, the latest first`,
     ended: `${counted(valueCount, 'value')}, the latest first`,
     done: valueCount === 0 ? 'The method returned nothing.' : '',

@@ -4,7 +4,7 @@ import { useLayoutEffect, useState } from 'preact/hooks'
 import type { Overview } from '../../shared/operations.ts'
 import type { Viewer } from '../page-state.ts'
 import { CallForm, type ChosenNode } from './call-form.ts'
-import { CallLog } from './call-log.ts'
+import type { CallLog } from './call-log.ts'
 
 /** A small screen shows one topic at a time. */
 export const TOPICS = ['services', 'maps', 'roles', 'feeds', 'offers'] as const
@@ -43,14 +43,14 @@ export class Operator {
   /** Whether the view has to scroll to the topic. */
   isTopicNew = false
   readonly form = new CallForm()
-  readonly log: CallLog
+  /** The script of the form creates it, so that a first visit does not load it. */
+  log: CallLog | undefined
   readonly #viewer: Viewer
   #draw: (() => void) | undefined
   #isFollowing = false
 
   constructor(viewer: Viewer) {
     this.#viewer = viewer
-    this.log = new CallLog(viewer, () => this.update())
   }
 
   /** Polls the overview while the view is visible. @returns a function that stops the polling. */

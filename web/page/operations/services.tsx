@@ -8,6 +8,7 @@ import { IconButton, type PaneProps } from '../shared-components.tsx'
 import { inOrder, label } from '../text-formatting.ts'
 import { Call } from './call.tsx'
 import type { CallForm, ChosenNode } from './call-form.ts'
+import { CallLog } from './call-log.ts'
 import { argumentFieldsOf, DescribedArguments } from './described-arguments.ts'
 import { Name } from './list-components.tsx'
 import type { Operator } from './operations-state.ts'
@@ -43,6 +44,7 @@ function settle(
 }
 
 function Caller({ viewer, rows, operator }: CallerProps): VNode {
+  operator.log ??= new CallLog(viewer, () => operator.update())
   const { form, log } = operator
   const { nodes, targets } = settle(operator, rows)
   const { node, request } = form
@@ -134,12 +136,7 @@ function Caller({ viewer, rows, operator }: CallerProps): VNode {
       </form>
       <ol class="cards" aria-label="Calls">
         {log.calls.map((call) => (
-          <Call
-            key={call.id}
-            call={call}
-            isConnected={viewer.isConnected}
-            onCancel={() => log.cancel(call)}
-          />
+          <Call key={call.id} call={call} viewer={viewer} onCancel={() => log.cancel(call)} />
         ))}
       </ol>
     </>

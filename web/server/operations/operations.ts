@@ -54,7 +54,7 @@ export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
     needed: {
       invoke: objectOf({
         needed: { id: COUNT, service: NAME, method: NAME, args: WORDS },
-        optional: { node: NAME, isConfirmed: BOOLEAN },
+        optional: { node: NAME, isConfirmed: BOOLEAN, startBy: field('a number', Number.isFinite) },
       }),
     },
   },

@@ -1,9 +1,10 @@
 // Makes the calls that a user begins in the Operate view.
 
 import { BROWSER_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
-import { type Lyre, UsageError } from '../../../src/index.ts'
+import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
+import { useWithStartTimeout } from '../../../src/libraries/services/client.ts'
 import { isStream, leaveStream } from '../../../src/libraries/services/handlers.ts'
-import { CallError, defineService, methodOf, use } from '../../../src/libraries/services/index.ts'
+import { CallError, defineService, methodOf } from '../../../src/libraries/services/index.ts'
 import type { CallReply, Invocation } from '../../shared/operations.ts'
 import { readArguments, show } from './value-texts.ts'
 
@@ -54,7 +55,7 @@ export class OwnCaller {
   }
 }
 
-/** The open calls of one tab. They have no time limit: the user cancels them, or they end with the tab. */
+/** The open calls of one tab. Once started, they run until the user cancels or the tab ends. */
 export class PageCalls {
   readonly #lyre: Lyre
   readonly #ownCaller: OwnCaller
@@ -68,7 +69,14 @@ export class PageCalls {
 
   /** Starts a call. @throws UsageError if the call could not be started; otherwise the error of the call. */
   async invoke(invocation: Invocation): Promise<CallReply> {
-    const { id, service, method, node, isConfirmed } = invocation
+    const {
+      id,
+      service,
+      method,
+      node,
+      isConfirmed,
+      startBy = Number.POSITIVE_INFINITY,
+    } = invocation
     const { args, doubts } = readArguments(invocation.args, this.#lyre.limits.jsonBytesMax)
     if (doubts.length > 0 && !isConfirmed) return { step: 'doubts', doubts }
     if (this.#open.has(id)) throw new UsageError('a call with this id is still open')
@@ -82,8 +90,12 @@ export class PageCalls {
     return this.#step(call, async () => {
       if (this.#lyre.device !== undefined) this.#keepCaller()
       const caller = await this.#ownCaller.borrow(node, signal)
-      const options = { peer: node, signal, timeoutMs: Number.POSITIVE_INFINITY }
-      const result = await methodOf(use(caller, defineService(service), options), method)(...args)
+      const timeoutMs = Math.floor(startBy - this.#lyre.clock.uptime())
+      if (timeoutMs <= 0) throw tooLate('server')
+
+      const options = { name: node, signal, timeoutMs }
+      const remote = useWithStartTimeout(caller, defineService(service), options)
+      const result = await methodOf(remote, method)(...args)
       if (isStream(result)) return pull(call, result[Symbol.asyncIterator]())
       return { step: 'result', value: result === undefined ? null : show(result) }
     })
@@ -126,10 +138,16 @@ export class PageCalls {
     try {
       reply = await act()
       return reply
+    } catch (error) {
+      throw error instanceof TimeoutError ? tooLate('device') : error
     } finally {
       if (reply?.step !== 'value') end(call)
     }
   }
+}
+
+function tooLate(place: 'server' | 'device'): CallError {
+  return new CallError('late', `the call did not reach the ${place} in time, and will not run`)
 }
 
 async function pull(call: OpenCall, values: AsyncIterator<unknown>): Promise<CallReply> {
