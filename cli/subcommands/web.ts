@@ -156,10 +156,12 @@ function describe({ url, joinUrl, code }: WebServer, { app, lan, alias }: WebSet
       ...links,
       'phones cannot reach this address: check the network and --listen. Ctrl-C ends this',
     ]
-  if (code === undefined && alias !== undefined)
+  if (code === undefined && alias?.every((each) => !each.includes('://')))
     return [...links, 'for a link through your proxy, give --alias its whole URL. Ctrl-C ends this']
-  if (code === undefined)
-    return [...links, 'only this machine can open it; --lan lets phones in. Ctrl-C ends this']
+  if (code === undefined) {
+    const remedy = alias === undefined ? '--lan' : 'an --alias that others can reach'
+    return [...links, `only this machine can open it; ${remedy} lets phones in. Ctrl-C ends this`]
+  }
   return [...drawCode(code), ...links, 'scan the code with a phone to join. Ctrl-C ends this']
 }
 

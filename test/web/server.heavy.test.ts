@@ -140,6 +140,18 @@ t.test('lyre web prints the link at its proxy', async (t) => {
   t.match(await web.next('the network is at'), 'https://box.test/net/#token=')
 })
 
+t.test('lyre web does not ask for the whole URL of an alias that has one', async (t) => {
+  const web = callCommand(t, [
+    'web',
+    '--listen',
+    '0',
+    '--alias',
+    'http://localhost:3000',
+    ...(await network()),
+  ])
+  t.match(await web.next('Ctrl-C'), 'only this machine can open it')
+})
+
 t.test('lyre web follows a new group after many others have come and gone', async (t) => {
   const beaconPort = await freePort()
   const [{ lyre }] = await createNodes(t, ['ada'], { beaconPort })
