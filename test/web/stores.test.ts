@@ -48,6 +48,24 @@ t.test('a snapshot of values changes only with its keys, or when their peer exit
   t.match(await until(store, ([value]) => value?.isOld), [{ key: 'room/a', value: 1 }])
 })
 
+t.test('times in snapshots run, and a page that reads them gets new snapshots', async (t) => {
+  const { lyre, tab, beaconPort } = await start(t)
+  await startHolder(t, beaconPort)
+  const map = await openMap(tab, 'doors')
+  await map.set('card/a', 1, { expiresMs: 600_000 })
+  lyre.set('room/a', 1)
+  const store = valueStore(tab, 'room/a')
+  const [value] = await until(store, (values) => values.length)
+  const [entry] = await until(mapStore(map), (entries) => entries.length)
+  const { expiresInMs } = entry
+  const { ageMs } = value
+
+  await until(store, ([latest]) => latest?.ageMs > ageMs + 500)
+  t.ok(value.ageMs > ageMs)
+  t.ok(entry.expiresInMs < expiresInMs)
+  await map.delete('card/a')
+})
+
 t.test('typed values hide and report an invalid value, and refuse to set one', async (t) => {
   const { lyre, tab } = await start(t)
   const typed = typedValues(tab, KEYS)

@@ -13,6 +13,7 @@ import type { BrowserValues } from './browser-values.ts'
 import { type Store, storeOf } from './store.ts'
 
 const TIMER_MS_MAX = 2 ** 31 - 1
+const TICK_MS = 1_000
 
 /** The valid values of peers: those of a key, of a pattern such as `room/*`, or all. */
 export function valueStore<Keys, Pattern extends PatternOf<Keys> = '*'>(
@@ -37,6 +38,7 @@ export function valueStore(
     const read = (): PeerValue[] =>
       pattern.includes('*') ? source.values().filter(isMatch) : source.values(pattern)
     let latest = read()
+    const withAge = runningTime('ageMs', changed)
 
     // A kept value changes its `isOld` without an event of its own.
     const handlePresence = ({ peer }: { readonly peer: Peer }): void => {
@@ -46,7 +48,7 @@ export function valueStore(
     lyre.on('value', (event) => isMatch(event) && changed())
 
     return () => {
-      latest = read()
+      latest = read().map(withAge)
       return latest
     }
   })
@@ -64,6 +66,7 @@ export function mapStore(map: BrowserMap, pattern = '*'): Store<readonly unknown
 
   return storeOf(map, pattern, (changed) => {
     let latest: MapEntry[] = map.entries(pattern)
+    const withExpiry = runningTime('expiresInMs', changed)
     let expiry: ReturnType<typeof setTimeout> | undefined
 
     // watch() first reports the existing entries, which are no change.
@@ -86,6 +89,7 @@ export function mapStore(map: BrowserMap, pattern = '*'): Store<readonly unknown
       // Entries also expire while the server is away and cannot report it.
       const ms = latest.reduce((min, each) => Math.min(min, each.expiresInMs ?? min), TIMER_MS_MAX)
       if (ms < TIMER_MS_MAX) expiry = setTimeout(changed, ms)
+      latest = latest.map(withExpiry)
       return latest
     }
   })
@@ -101,4 +105,32 @@ export function connectionStore(lyre: JoinedTab): Store<ConnectionState> {
     lyre.on('connection', changed).on('stop', changed)
     return () => lyre.connection
   })
+}
+
+/**
+ * Returns a function that makes a field of an item follow the clock. Reading the field brings a
+ * change within a second, so only a page that uses the time renders again for it.
+ */
+function runningTime(
+  field: 'ageMs' | 'expiresInMs',
+  changed: () => void,
+): <Item extends { ageMs?: number; expiresInMs?: number }>(item: Item) => Item {
+  const direction = field === 'ageMs' ? 1 : -1
+  let timer: ReturnType<typeof setTimeout> | undefined
+  const tick = (): void => {
+    timer = undefined
+    changed()
+  }
+
+  return (item) => {
+    const ms = item[field]
+    if (ms === undefined) return item
+
+    const readAt = performance.now()
+    const get = (): number => {
+      timer ??= setTimeout(tick, TICK_MS)
+      return Math.max(0, ms + direction * Math.round(performance.now() - readAt))
+    }
+    return Object.defineProperty({ ...item }, field, { get })
+  }
 }
