@@ -126,3 +126,15 @@ t.test('a film is not held in memory, and a browser may stop reading it', NEEDS_
   response.destroy()
   t.match(await ask(server, '/app/a.mp4', { range: 'bytes=-1' }), { status: 206, body: '\0' })
 })
+
+t.test('a route of the page gets index.html, whose URLs still lead to its files', async (t) => {
+  const html = '<img src="./a.png"><img src="/b.png"><img src="data:,">'
+  const { server } = await start(t, { app: t.testdir({ 'index.html': html }) })
+  const visit = (path: string) => ask(server, path, { accept: 'text/html' })
+  t.has(await visit('/app/about'), { status: 200, body: html })
+  t.has(await visit('/app/rooms/1'), { body: html.replace('./a', '.././a') })
+
+  t.match(await visit('/app/missing.html'), { status: 404 })
+  t.match(await ask(server, '/app/about'), { status: 404 }, 'fetch() gets no page')
+  t.match(await visit('/about'), { status: 404, body: 'below /app/' })
+})

@@ -3,7 +3,9 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
+import { runInNewContext } from 'node:vm'
 import t, { type Test } from 'tap'
+import { findToken, rememberToken } from '../../web/client/server-url-and-token.ts'
 import { translateHeaders } from '../../web/server/vite/forward.ts'
 import { lyre } from '../../web/server/vite/index.ts'
 import { findLink } from '../../web/server/vite/server-link.ts'
@@ -73,4 +75,50 @@ t.test('the link is that of lyre dev in the project, or else that of lyre web', 
   t.equal(findLink(join(folder, 'used/page')).href, link)
   t.equal(findLink(join(folder, 'fresh')).href, 'http://127.0.0.1:5680/')
   t.throws(() => lyre({ server: 'localhost:5680' }), /the link that lyre web prints/)
+})
+
+t.test('a page that imports an entry for Node.js is told the remedy', async (t) => {
+  const { handler } = lyre().resolveId
+  for (const id of ['lyre', 'lyre/maps']) {
+    t.throws(() => handler(id, 'shared.ts'), /shared.ts .* import from 'lyre.browser'/)
+    t.doesNotThrow(() => handler(id, 'server.ts', { ssr: true }))
+  }
+  for (const id of ['lyre/browser', 'lyre/services', 'lyrebird', './lyre'])
+    t.doesNotThrow(() => handler(id, 'shared.ts'))
+})
+
+function windowAt(path: string) {
+  const location = new URL(`http://127.0.0.1${path}#token=${TOKEN}`)
+  const items = new Map()
+  return {
+    location,
+    history: { replaceState: (_state, _title, href) => Object.assign(location, { href }) },
+    localStorage: { setItem: items.set.bind(items), getItem: items.get.bind(items) },
+    addEventListener() {},
+  }
+}
+
+t.test('a router gets the base of the page, and neither sees nor loses the token', async (t) => {
+  const [{ children }] = lyre().transformIndexHtml()
+  const { define } = lyre().config({}, { command: 'build' })
+  for (const [path, base, key] of [
+    ['/about', '/', 'lyre-token'],
+    ['/app/', '/app/', 'lyre-token'],
+    ['/house/app/rooms/1', '/house/app/', 'lyre-token/house'],
+  ]) {
+    const window = windowAt(path)
+    t.equal(runInNewContext(`${children};${define['import.meta.env.BASE_URL']}`, window), base)
+    t.equal(window.location.hash, `#/?token=${TOKEN}`)
+    t.equal(window.localStorage.getItem(key), TOKEN)
+  }
+})
+
+t.test('without the plugin, rememberToken() keeps the token for a later page', async (t) => {
+  const window = windowAt('/')
+  for (const [name, value] of Object.entries(window)) t.intercept(globalThis, name, { value })
+  rememberToken()
+  t.equal(window.location.hash, `#/?token=${TOKEN}`)
+
+  window.location.hash = '#/reset?token=other'
+  t.equal(findToken(), TOKEN)
 })

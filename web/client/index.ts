@@ -43,6 +43,7 @@ export type {
 } from './browser-lyre.ts'
 export { type BrowserMap, openMap } from './browser-map.ts'
 export { type BrowserValues, typedValues } from './browser-values.ts'
+export { rememberToken } from './server-url-and-token.ts'
 export type { Store } from './store.ts'
 export { connectionStore, mapStore, valueStore } from './tab-stores.ts'
 

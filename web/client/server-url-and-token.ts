@@ -42,8 +42,18 @@ export function findToken(): string {
   return usedToken
 }
 
+/**
+ * Stores the token of the link for a later join(), also on another page. Call it before a router
+ * starts. The token stays in the link for bookmarks, in a form that a hash router reads as `/`.
+ */
+export function rememberToken(): void {
+  if (typeof location === 'undefined') return
+  findToken()
+  history.replaceState(history.state, '', location.href.replace('#token=', '#/?token='))
+}
+
 function tokenInLink(): string | undefined {
-  return /[#&]token=([\w-]+)/.exec(location.hash)?.[1]
+  return /(?:[#&]|^#\/\?)token=([\w-]+)/.exec(location.hash)?.[1]
 }
 
 /** Reloads the page if the URL has a new token. The token is in the fragment, so the browser does not reload by itself. */

@@ -3,7 +3,7 @@
 import type { Stats } from 'node:fs'
 import { type FileHandle, open, realpath, stat } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { join, resolve, sep } from 'node:path'
+import { extname, join, resolve, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { UsageError } from '../../../src/index.ts'
 import { Refusal } from '../http-error.ts'
@@ -15,6 +15,8 @@ import { headersOf, isHtml, isSource } from './page-files-and-headers.ts'
 export const APP_PATH = '/app/'
 export const UNKNOWN_PATH =
   'there is no such page. Below the path of a proxy, give the server its URL in aliases (--alias URL)'
+const OUTSIDE_APP =
+  'there is no such page: your pages are below /app/, so a router needs that as its base. Only if a proxy has added a path, give the server its URL in aliases (--alias URL)'
 /** Larger scripts and JSON files are streamed without conversion to UTF-8, because they come from tools that write UTF-8 anyway. */
 const SOURCE_BYTES_MAX = 4_194_304
 
@@ -44,10 +46,12 @@ export async function serveAppFile(
   response: ServerResponse,
 ): Promise<void> {
   const isInApp = `${path}/`.startsWith(APP_PATH)
-  const found = await openFile(app, isInApp ? path : APP_PATH + path.slice(1)).catch(() => {
-    // Every failure becomes the same 404, so that clients learn nothing about the file system.
-    throw new Refusal(404, isInApp ? 'there is no such page' : UNKNOWN_PATH)
-  })
+  const found = await openFile(app, isInApp ? path : APP_PATH + path.slice(1))
+    .catch((error) => (isRoute(path, request) ? openIndex(app, path) : Promise.reject(error)))
+    .catch(() => {
+      // Every failure becomes the same 404, so that clients learn nothing about the file system.
+      throw new Refusal(404, isInApp ? 'there is no such page' : OUTSIDE_APP)
+    })
   if (found === 'folder') {
     // Redirect to a relative location, so that it also works behind a proxy that adds a path prefix.
     const query = /\?.*/.exec(request.url ?? '')?.[0] ?? ''
@@ -56,7 +60,7 @@ export async function serveAppFile(
   }
   try {
     if (!isHtml(found.name)) return await streamFile(found, frameOrigins, request, response)
-    const html = toUtf8(await found.handle.readFile())
+    const html = rebase(toUtf8(await found.handle.readFile()), found.depth)
     response.writeHead(200, headersOf('app', found.name, frameOrigins, String(html))).end(html)
   } finally {
     await found.handle.close()
@@ -67,6 +71,25 @@ interface OpenFile {
   readonly name: string
   readonly handle: FileHandle
   readonly stats: Stats
+  /** How many folders the requested path lies below the file. */
+  readonly depth?: number
+}
+
+/** Whether a browser navigates to a path that the router of the page may know. */
+function isRoute(path: string, { headers: { accept = '' } }: IncomingMessage): boolean {
+  return path.startsWith(APP_PATH) && extname(path) === '' && accept.includes('text/html')
+}
+
+async function openIndex(app: string, route: string): Promise<OpenFile> {
+  const name = await fileOf(app, '')
+  const depth = route.slice(APP_PATH.length).split('/').length - 1
+  return { name, depth, stats: await stat(name), handle: await open(name) }
+}
+
+/** Lets a page find its files from a nested route. The security policy forbids `<base>`. */
+function rebase(html: Uint8Array, depth = 0): Uint8Array | string {
+  if (depth === 0) return html
+  return String(html).replace(/\s(src|href)=["'](?![/#?"']|[\w+.-]+:)/g, `$&${'../'.repeat(depth)}`)
 }
 
 /** @returns `folder` if the path lacks its last slash. @throws if there is nothing to serve. */

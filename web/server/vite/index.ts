@@ -6,11 +6,14 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { unescape as decodePercents } from 'node:querystring'
 import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
+import { UsageError } from '../../../src/errors.ts'
 import { forward } from './forward.ts'
+import { BASE_VARIABLE, HEAD_SCRIPT } from './head-script.ts'
 import { findLink, parseLink } from './server-link.ts'
 
 /** Other paths stay with Vite, because a project may have a folder `lyre`. */
 const TAB_PATH = /^\/(lyre\/(events|post|goodbye|worker\.js)(\?.*)?)$/
+const NODE_ENTRY = /^lyre($|\/(?!(browser|services|package\.json)$))/
 
 /** The options of lyre(). */
 export interface ViteOptions {
@@ -50,12 +53,28 @@ export function lyre(options: ViteOptions = {}): { readonly name: string } {
 
   const plugin = {
     name: 'lyre',
-    // Relative URLs also work if a proxy serves the built page below a path.
-    config: ({ base = './' }: { base?: string }) => ({ base }),
+    config: defaultBase,
+    resolveId: { order: 'pre', handler: refuseNodeEntry },
+    // At the end of the head it still runs before modules, and leaves the charset at the top.
+    transformIndexHtml: () => [{ tag: 'script', children: HEAD_SCRIPT, injectTo: 'head' }],
     configureServer: configure,
     configurePreviewServer: configure,
   }
   return plugin
+}
+
+/** Relative URLs also work below the path of a proxy, but a router needs an absolute base. */
+function defaultBase({ base }: { base?: string }, { command }: { command: string }): object {
+  if (base !== undefined || command !== 'build') return {}
+  return { base: './', define: { 'import.meta.env.BASE_URL': BASE_VARIABLE } }
+}
+
+/** Such an import would leave the page blank. Server code and Vitest do run in Node.js. */
+function refuseNodeEntry(id: string, importer: string, { ssr }: { ssr?: boolean } = {}): void {
+  if (!NODE_ENTRY.test(id) || ssr || 'VITEST' in process.env) return
+  throw new UsageError(
+    `${importer} is part of a page, but imports '${id}', which needs Node.js: import from 'lyre/browser' or 'lyre/services', write 'import type', or move that code to a file that only programs import`,
+  )
 }
 
 /** Vite serves all files of a project, which would include the token and keys of `lyre dev`. */
