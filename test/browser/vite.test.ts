@@ -55,12 +55,17 @@ t.test('the built page shows the reading and switches the heater', async (t) => 
     token: TOKEN,
     app: join(project, 'dist/page'),
   })
-  const page = await open(built.joinUrl)
+  const page = await open(built.joinUrl.replace('#', 'rooms/1#'))
   await operate(page)
   t.equal(tabs().length, 1)
 
   await page.close()
   await eventually('the tab has left', () => tabs().length === 0)
+
+  const refused = await page.context().browser().newPage()
+  t.teardown(() => refused.close())
+  await refused.goto(built.joinUrl.replace(/#.*/, ''))
+  await refused.getByText('open the whole link').waitFor()
 })
 
 t.test('it works under the development server, and hot updates leave one node', async (t) => {
