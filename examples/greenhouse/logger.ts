@@ -11,7 +11,7 @@ let share: Share | undefined
 // A round runs until the disk fails. Then the next one tries again.
 void lyre.every(10_000, async ({ signal }) => {
   const to = await lyre.stateFolder('readings')
-  share ??= await publish(lyre, 'LOGS', [to], { mayBeEmpty: true, exclude: ['.*'] })
+  if (!share) share = await publish(lyre, 'LOGS', [to], { mayBeEmpty: true, exclude: ['.*'] })
   // With orderWaitMs, new readings do not wait for older ones that only an offline sensor has.
   await saveFeed(lyre, feed, { to, orderWaitMs: 10_000, signal })
 })

@@ -128,7 +128,7 @@ function runningTime(
 
     const readAt = performance.now()
     const get = (): number => {
-      timer ??= setTimeout(tick, TICK_MS)
+      if (timer === undefined) timer = setTimeout(tick, TICK_MS)
       return Math.max(0, ms + direction * Math.round(performance.now() - readAt))
     }
     return Object.defineProperty({ ...item }, field, { get })
