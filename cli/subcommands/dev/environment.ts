@@ -1,8 +1,7 @@
 // The variables of a program in development. None of them leads to a real network, key or secret.
 
-import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseEnv } from 'node:util'
+import { readEnvFile } from '../../../project/env-file.ts'
 import type { Project, ProjectMachine, ProjectProgram } from '../../../project/model.ts'
 import { DEV_NETWORK_VARIABLE, type Environment } from '../../../src/node/flag-options.ts'
 import { devNetworkOf, machinesFolderOf } from '../../shared/dev-folder.ts'
@@ -47,11 +46,8 @@ export function programVariables(
   const secrets = project.programs.flatMap((one) => one.secrets)
   const isAllowed = (name: string): boolean =>
     program.secrets.includes(name) || !secrets.includes(name)
-  // The preload hides .env only from Node.js. Other loaders skip a variable that is set.
-  const hidden = program.kind === 'lyre' ? Object.keys(readEnvFile(project, '.env')) : []
 
   return {
-    ...Object.fromEntries(hidden.map((name) => [name, ''])),
     LYRE_LOG_LEVEL: project.network.get('LYRE_LOG_LEVEL'),
     ...Object.fromEntries([...machine.env, ...program.env]),
     ...pick(readEnvFile(project, DEV_ENV_FILE), isAllowed),
@@ -65,13 +61,6 @@ export function stateFolderOf(
   program: ProjectProgram,
 ): string {
   return join(machinesFolderOf(project), machine.name, 'state', program.name)
-}
-
-function readEnvFile({ root }: Project, name: string): Environment {
-  const path = join(root, name)
-  // Python users often call their virtual environment .env.
-  if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return {}
-  return parseEnv(readFileSync(path, 'utf8').trimStart()) as Environment
 }
 
 function pick(variables: Environment, isWanted: (name: string) => boolean): Environment {

@@ -7,6 +7,7 @@ import { UsageError } from '../../../src/index.ts'
 import type { Environment } from '../../../src/node/flag-options.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { DEV_ENV_FILE, deviceVariables, programVariables, stateFolderOf } from './environment.ts'
+import { withEnvFileHidden } from './hidden-env.ts'
 import { writePreload } from './preload.ts'
 
 /** How to start one process. */
@@ -58,12 +59,9 @@ export function prepareLaunches(
         notes.add(`${program.name} runs without ${secret}: give it a test value in ${DEV_ENV_FILE}`)
 
       const name = nodeNameOf(machine, program)
-      const { NODE_OPTIONS = '', ...env } = deviceVariables(
-        project,
-        machine.name,
-        io.variables,
-        own,
-      )
+      const variables = deviceVariables(project, machine.name, io.variables, own)
+      const { NODE_OPTIONS = '', ...env } =
+        program.kind === 'lyre' ? withEnvFileHidden(project, variables) : variables
       mkdirSync(stateFolderOf(project, machine, program), { recursive: true })
       launches.push({
         name,

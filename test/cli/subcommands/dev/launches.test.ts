@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import t from 'tap'
 import { devFolderOf, devNetworkOf } from '../../../../cli/shared/dev-folder.ts'
@@ -8,6 +8,7 @@ import { lyre } from '../../../support/command.ts'
 import { createProject } from './project-folder.ts'
 
 const SHELL = { PATH: '/bin', TOKEN: 'real', AWS_KEY: 'real', LYRE_CONNECT: 'real:1' }
+const NEEDS_PYTHON = { skip: spawnSync('python3', ['-V']).status !== 0 && 'needs python3' }
 const SITE = {
   mocks: { './camera.py': 'fake.py' },
   programs: {
@@ -38,6 +39,22 @@ t.test('a program gets only its own secrets, and only their values for developme
     ],
   )
   t.match(notes[0], 'sensor runs without TOKEN')
+})
+
+t.test('Python finds the names of .env unset, and the file empty', NEEDS_PYTHON, async (t) => {
+  const files = { '.env': 'TOKEN=real\nRATE=5\nBED=real', '.env.development': 'BED=' }
+  const { cwd, env } = prepare(t, SITE, files).launches[1]
+  const script = `import json, os, pathlib
+texts = [open('.env').read(), pathlib.Path('.env').read_text()]
+print(json.dumps([os.getenv('TOKEN'), os.getenv('RATE', '1'), os.getenv('BED'), *texts]))`
+  const options = { cwd, env: { ...env, PATH: process.env.PATH } }
+  t.strictSame(JSON.parse(`${execFileSync('python3', ['-c', script], options)}`), [
+    null,
+    '1',
+    '',
+    '',
+    '',
+  ])
 })
 
 t.test('of the commands only pipe runs unasked, with its mocks', async (t) => {
