@@ -1,20 +1,21 @@
 // Completes and checks the folder of the application after its build.
 
-import { cpSync, existsSync, readdirSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { suggestName } from '../src/base/nearest-name.ts'
+import { updateCopies } from './included-copies.ts'
 import type { Project } from './model.ts'
 import { mistakeAt, readJsonc, type SettingPath } from './syntax.ts'
 
-const COPY_OPTIONS = { recursive: true, dereference: true, preserveTimestamps: true }
+export const SCRIPT = /\.(py|sh|rb|[cm]?js)$/
 
 /** @throws UsageError if a path of `include` does not exist. */
 export function copyIncluded(project: Project): void {
-  const { root, app, include } = project
+  const { root, include } = project
   for (const [index, path] of include.entries()) {
     checkExists(project, ['include', index], join(root, path))
-    if (app !== root) cpSync(join(root, path), join(app, path), COPY_OPTIONS)
   }
+  updateCopies(project)
 }
 
 /** @throws UsageError if the folder lacks the file of a program or of a mock. */
@@ -29,10 +30,7 @@ export function checkApp(project: Project): void {
 
     // Only the command knows which words are files, but a script that stays behind is a mistake.
     const script = command.find(
-      (word) =>
-        /\.(py|sh|rb|[cm]?js)$/.test(word) &&
-        existsSync(join(root, word)) &&
-        !existsSync(join(app, word)),
+      (word) => SCRIPT.test(word) && existsSync(join(root, word)) && !existsSync(join(app, word)),
     )
     if (script) refuse(project, setting, `${script} is not in "app": add it to "include"`)
   }
@@ -68,12 +66,12 @@ function checkExists(project: Project, setting: SettingPath, path: string): void
 }
 
 /** The model has no positions, so this reads the file again to name the line. */
-function refuse({ file }: Project, setting: SettingPath, message: string): never {
+export function refuse({ file }: Project, setting: SettingPath, message: string): never {
   return readJsonc(file, (tree) => {
     throw mistakeAt(tree, setting, message)
   })
 }
 
-function isFolder(path: string): boolean {
+export function isFolder(path: string): boolean {
   return existsSync(path) && statSync(path).isDirectory()
 }

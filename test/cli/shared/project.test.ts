@@ -1,6 +1,6 @@
 /** Commands take settings from the project file, and build its application. */
 
-import { chmodSync, readdirSync } from 'node:fs'
+import { chmodSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import t, { type Test } from 'tap'
@@ -75,6 +75,18 @@ t.test("the build finds the project's tools, and include follows", NEEDS_MODES, 
   chmodSync(join(root, 'node_modules/.bin/compile'), 0o755)
   await build(root)
   t.same(readdirSync(join(root, 'dist')), ['a.js', 'b.py'])
+})
+
+t.test('a copy of include goes with its source, and what others wrote stays', async (t) => {
+  const py = { kept: '', changed: '', old: { 'a.py': '' } }
+  const files = { py, dist: { 'a.js': '', py: { built: '' } } }
+  const root = projectWith(t, { app: 'dist', include: ['py'] }, files)
+  await build(root)
+
+  writeFileSync(join(root, 'dist/py/changed'), 'by a program')
+  for (const name of ['old', 'changed']) rmSync(join(root, 'py', name), { recursive: true })
+  await build(root)
+  t.same(readdirSync(join(root, 'dist/py')), ['built', 'changed', 'kept'])
 })
 
 t.test('a failed build shows its output and its exit code', async (t) => {
