@@ -82,7 +82,7 @@ const PACKAGES = {
   'src/node/*.ts': 'eventemitter3 uuid',
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
   [`json/ ${ZEROMQ}`]: 'node:*',
-  'project/': 'node:* jsonc-parser',
+  'project/': 'node:* ignore jsonc-parser',
   'sim/world/digest.ts sim/world/event-loop-turn.ts': 'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:* esbuild',
   'web/server/': 'node:* mrmime uqr',

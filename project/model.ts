@@ -85,6 +85,11 @@ export interface ProjectMachine {
   readonly memoryBytesMax: number | 'auto'
 }
 
+/** Whether a machine creates a path of `data` as a folder. A name with a dot counts as a file. */
+export function isDataFolder(path: string): boolean {
+  return !/\.[^/]*$/.test(path)
+}
+
 /** The name of a node that its program does not name. */
 export function nodeNameOf(machine: ProjectMachine, program: ProjectProgram): string {
   return `${machine.name}/${program.name}`

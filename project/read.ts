@@ -6,7 +6,14 @@ import { TEXT_OPTIONS } from '../src/node/flag-options.ts'
 import { conflictsIn, defaultDestinationOf, roleOf } from './conflicts.ts'
 import { PROJECT_FILE } from './find.ts'
 import { type FileSettings, FORMAT } from './format.ts'
-import type { Mock, Project, ProjectMachine, ProjectProgram, Variables } from './model.ts'
+import {
+  isDataFolder,
+  type Mock,
+  type Project,
+  type ProjectMachine,
+  type ProjectProgram,
+  type Variables,
+} from './model.ts'
 import { DEFAULT_GROUP } from './setting-parsers.ts'
 import { mistakeAt, readJsonc } from './syntax.ts'
 import { parseInnerPath } from './values.ts'
@@ -36,6 +43,7 @@ function modelOf(file: string, settings: FileSettings): Project {
 
   const exclude = [
     ...PYTHON_FOLDERS,
+    ...dataPatternsFor(app, settings.data ?? []),
     ...(settings.exclude ?? []),
     // These come last, so that no pattern with ! lets a secret travel.
     ...ALWAYS_EXCLUDED,
@@ -77,6 +85,18 @@ function patternsFor(folder: string, files: readonly string[]): string[] {
     .map((file) => relative(folder, file).replaceAll(sep, '/'))
     .filter((path) => !path.startsWith('../') && !isAbsolute(path))
     .map((path) => `/${path.replaceAll(/[[\]*?]/g, '\\$&')}`)
+}
+
+/** What programs have written on this computer must not become the data of a machine. */
+function dataPatternsFor(app: string, data: readonly string[]): string[] {
+  return data.flatMap((path) => {
+    // SQLite keeps these files beside a database.
+    const suffixes = isDataFolder(path) ? [''] : ['', '-wal', '-shm', '-journal']
+    return patternsFor(
+      app,
+      suffixes.map((suffix) => resolve(app, path + suffix)),
+    )
+  })
 }
 
 function variablesOf(network: object): Variables {

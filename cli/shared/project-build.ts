@@ -24,6 +24,17 @@ export async function buildProject(project: Project, io: BuildIo): Promise<void>
   checkApp(project)
 }
 
+/**
+ * Like buildProject(), and also refuses a command that works only on this computer.
+ * @returns warnings about what else the machines do not get.
+ */
+export async function buildForMachines(project: Project, io: BuildIo): Promise<string[]> {
+  const { checkCommandsTravel, leftBehindWarnings } = await import('../../project/left-behind.ts')
+  await buildProject(project, io)
+  checkCommandsTravel(project)
+  return leftBehindWarnings(project)
+}
+
 async function runBuild(command: string, root: string, io: BuildIo): Promise<void> {
   const { errors, variables, signal } = io
   signal.throwIfAborted()

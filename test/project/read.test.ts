@@ -55,6 +55,13 @@ t.test('secrets, keys and replacements stay behind, whatever exclude says', asyn
   t.same(ignore().add(exclude).filter(paths.split(' ')), ['pump.js'])
 })
 
+t.test('the data of this computer stays behind, unless exclude lets it travel', async (t) => {
+  const changes = { data: ['db/', 'a.db', 'seed.json'], exclude: ['!seed.json'] }
+  const { exclude } = read(t.testdir(), textOf(changes))
+  const paths = ['db/log.csv', 'a.db', 'a.db-wal', 'seed.json', 'lib/db/a.js']
+  t.same(ignore().add(exclude).filter(paths), ['seed.json', 'lib/db/a.js'])
+})
+
 t.test('comments, trailing commas and the encodings of Windows change nothing', async (t) => {
   const root = t.testdir()
   const plain = textOf({ env: { BED: 'süd' } })

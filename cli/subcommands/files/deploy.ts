@@ -25,7 +25,7 @@ import { stalePackageWarnings } from '../../shared/package-json.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { projectOf } from '../../shared/project.ts'
-import { buildProject } from '../../shared/project-build.ts'
+import { buildForMachines } from '../../shared/project-build.ts'
 import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { defaultName } from '../../shared/user-identity.ts'
@@ -161,7 +161,7 @@ async function deployProject(
   const refusal = describeMissingKey(project, settings)
   if (refusal !== undefined) throw new UsageError(refusal)
 
-  if (!settings.back) await buildProject(project, io)
+  if (!settings.back) await buildForMachines(project, io)
   const data = [...project.data, ...(settings.data ?? [])]
   return await rollOut(
     { folder, group, project },

@@ -1,8 +1,9 @@
 // Turns a program of a project into a program file that starts as it does on its real machine.
 
-import { existsSync, realpathSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, realpathSync, statSync } from 'node:fs'
+import { join, posix } from 'node:path'
 import {
+  isDataFolder,
   nodeNameOf,
   type Project,
   type ProjectMachine,
@@ -56,7 +57,7 @@ export function optionsOf(
 ): ProgramFileOptions {
   const { project, program } = placement
   const state = `/var/lib/${project.name}/${program.name}`
-  const folders = [`${state}/`, ...project.data.filter((path) => path.endsWith('/'))]
+  const folders = [`${state}/`, ...dataFoldersOf(project)]
 
   return {
     ...added,
@@ -67,6 +68,16 @@ export function optionsOf(
       Object.fromEntries([...folders.map((path) => [path, '']), ...filesOf(added, copy)]),
     fetch: added.fetch ?? acceptingServer(program, warn),
   }
+}
+
+/** The folders that a machine creates for the paths of `data`. */
+function dataFoldersOf({ app, data }: Project): string[] {
+  return data.flatMap((path) => {
+    const isFile =
+      statSync(join(app, path), { throwIfNoEntry: false })?.isFile() ?? !isDataFolder(path)
+    const folder = isFile ? posix.dirname(path) : path
+    return folder === '.' ? [] : posix.join(folder, '/')
+  })
 }
 
 function variablesOf({ machine, program }: Placement, state: string): Record<string, string> {

@@ -3,7 +3,7 @@
 import type { Project, ProjectMachine } from '../../../../project/model.ts'
 import { keyFileOf } from '../../../shared/key-advice.ts'
 import type { ProcessIo } from '../../../shared/process-io.ts'
-import { buildProject } from '../../../shared/project-build.ts'
+import { buildForMachines } from '../../../shared/project-build.ts'
 import { perform, type VisitHooks, visit } from '../../../shared/subcommand-runner.ts'
 import { sanitize } from '../../../terminal/control-characters.ts'
 import { hasKey } from '../../devices/joining.ts'
@@ -31,9 +31,11 @@ export async function installProject(
   words: readonly string[],
 ): Promise<number> {
   const machines = chooseMachines(project, flags, words)
-  if (!flags.remove && !flags.settingsOnly) await buildProject(project, io)
+  const warnings = flags.remove || flags.settingsOnly ? [] : await buildForMachines(project, io)
 
   return await perform(flags, io, async (hooks) => {
+    for (const warning of warnings) hooks.warn(sanitize(warning))
+
     const { signal } = hooks
     const pack = packLyre(packageOf(io.file))
     const options = { app: project.name, pack, signal, variables: io.variables }

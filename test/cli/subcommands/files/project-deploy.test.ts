@@ -46,7 +46,7 @@ async function begin(t) {
       runUntil: simulation.runUntil.bind(simulation),
       createLyre(options) {
         const node = simulation.createLyre({ ...options, networkKey })
-        for (const name of ['main', '.env'])
+        for (const name of ['main', '.env', 'db/log', 'a.db'])
           simulation.disk(node).writeFile(`${project.app}/${name}`, text)
         return node
       },
@@ -68,6 +68,17 @@ t.test('a deploy needs no flag, and --back neither builds nor compares', POSIX, 
   describe({ build: 'exit 1', machines: { a: FAN, b: { programs: ['pump'] } } })
   t.has(await command('deploy --back'), { code: 0 })
   t.same(site.texts(), ['one', 'one'])
+})
+
+t.test('a deploy sends no local data, and a machine keeps what it has', POSIX, async (t) => {
+  const { site, describe, command } = await begin(t)
+  describe({ data: ['db', 'a.db'], exclude: ['!db'] })
+  t.has(await command('deploy'), { code: 0, errors: '' })
+  describe({ data: ['db', 'a.db'] })
+  for (const line of ['deploy', 'deploy --back']) {
+    t.has(await command(line, 'two'), { code: 0, errors: '' })
+    t.same([site.read('a', 'db/log'), site.read('a', 'a.db')], ['one', undefined])
+  }
 })
 
 t.test('a missing program stops a deploy, and other differences warn', POSIX, async (t) => {
