@@ -48,7 +48,8 @@ export class Laptop {
       hasEnded: false,
       ended: once(child, 'close').then(([code]) => {
         typed.hasEnded = true
-        return { code, output: typed.output }
+        // `script` exits with 0 when the time limit ends it.
+        return { code: child.killed ? -1 : code, output: typed.output }
       }),
     }
     child.stdin.on('error', () => {})

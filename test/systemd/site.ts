@@ -31,6 +31,10 @@ export const pis = [pi1, pi2]
 const programs = ['src/sensor.ts', 'src/heater.ts'].map((path) => [path, laptop.read(path)])
 editProject('"set": [', '"set": ["version", ')
 
+// Emulated machines are slow with each file, and the programs load none of these.
+const UNUSED = ['src', 'v3', '**/*ts', '**/*.cjs'].map((path) => `node_modules/zod/${path}`)
+editProject('"build":', `"exclude": ${JSON.stringify(UNUSED)}, "build":`)
+
 export function editProject(from: string, to: string): void {
   write(laptop.project, { 'lyre.jsonc': laptop.read('lyre.jsonc').replaceAll(from, to) })
 }
