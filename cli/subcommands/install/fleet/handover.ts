@@ -33,16 +33,15 @@ export class Handover {
     }
   }
 
-  /** After a failure, starts each old copy unless the receiver may have kept the new one. */
+  /** After a failure, removes the new copies and starts the old ones, so a retry is a move too. */
   async undo(): Promise<void> {
     const { target, warn } = this.#receiver
     for (const { program, from, source } of this.#stopped) {
       try {
-        const { settings } = await target.look()
-        if (settings.programs?.some(({ name }) => name === program.name)) {
-          warn(`${program.name} stays stopped on ${from}, because it is installed here`)
-          continue
-        }
+        await target.control('remove', program.name).catch(async () => {
+          await target.control('stop', program.name)
+          warn(stillInstalled(program.name))
+        })
         await source.control('start', program.name)
         warn(`${program.name} runs on ${from} again`)
       } catch {
@@ -50,4 +49,19 @@ export class Handover {
       }
     }
   }
+}
+
+/** Removes a stopped copy whose receivers have passed, although its own machine has not. */
+export async function removeOldCopy(
+  { program, to, source }: OldCopy,
+  warn: (line: string) => void,
+): Promise<void> {
+  await source.control('remove', program.name).then(
+    () => warn(`it no longer has ${program.name}, which runs on ${to}`),
+    () => warn(stillInstalled(program.name)),
+  )
+}
+
+function stillInstalled(program: string): string {
+  return `${program} is stopped here, but the next boot or deploy starts it: run this command again`
 }

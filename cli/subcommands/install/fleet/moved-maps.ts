@@ -1,33 +1,45 @@
-// Holds the maps of moved programs, because the old and the new copy never run at the same time.
+// Holds the maps of moved and renamed programs, whose old and new copies never run together.
 
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { UsageError } from '../../../../src/index.ts'
 import { findMaps, openMap, type SharedMap } from '../../../../src/libraries/maps/index.ts'
 import { type Visit, visit } from '../../../shared/subcommand-runner.ts'
 import { sanitize } from '../../../terminal/control-characters.ts'
 import { networkFlags } from '../admission.ts'
+import { stateOf } from '../machine/systemd-units.ts'
+import type { Program } from '../settings.ts'
 import { commandFor } from './comparison.ts'
-import type { Move } from './moves.ts'
 import type { Connected, FleetRun } from './rollout.ts'
 
 /** A map in the state folder of an old copy. */
 interface StoredMap {
-  readonly move: Move
+  readonly from: string
+  readonly program: Program
   readonly file: string
 }
 
 /** The hash and the version, which follow the readable part of the name of a map's file. */
 const FILE_ENDING = /-[\da-f]+\.v\d+$/
 
-export async function findStoredMaps(
-  connected: readonly Connected[],
-  moves: readonly Move[],
-): Promise<StoredMap[]> {
+/** The maps of the programs that machines give up, unless no program can be their successor. */
+export async function findStoredMaps(connected: readonly Connected[]): Promise<StoredMap[]> {
+  const before = connected.flatMap(({ findings }) => findings.settings.programs ?? [])
+  const after = connected.flatMap(({ machine }) => machine.programs)
+  const has = (programs: readonly { readonly name: string }[], name: string): boolean =>
+    programs.some((one) => one.name === name)
+  // Any new program may be an old one under another name.
+  const hasNewProgram = after.some(({ name }) => !has(before, name))
+
   const stored: StoredMap[] = []
-  for (const move of moves) {
-    const source = connected.find(({ machine }) => machine.name === move.from)
-    const files = (await source?.target.mapFiles(move.program.name)) ?? []
-    for (const file of files) if (FILE_ENDING.test(file)) stored.push({ move, file })
+  for (const { machine, findings, target } of connected) {
+    for (const program of findings.settings.programs ?? []) {
+      // A program without a name passes its state folder on.
+      if (program.name === '' || has(machine.programs, program.name)) continue
+      if (!hasNewProgram && !has(after, program.name)) continue
+      for (const file of await target.mapFiles(program.name))
+        if (FILE_ENDING.test(file)) stored.push({ from: machine.name, program, file })
+    }
   }
   return stored
 }
@@ -35,20 +47,29 @@ export async function findStoredMaps(
 /**
  * Runs `install` while this computer is a holder of the maps. Its copy stays unless other holders
  * confirm them afterwards. @returns the exit code.
+ * @throws UsageError before `install` if no node has one of the maps open.
  */
 export async function withMapsHeld(
   { project, flags, io }: Pick<FleetRun, 'project' | 'flags' | 'io'>,
   stored: readonly StoredMap[],
   install: () => Promise<void>,
 ): Promise<number> {
-  if (stored.length === 0) return await install().then(() => 0)
+  if (stored.length === 0 || flags.local) return await install().then(() => 0)
 
   const state = createStateFolder(project.root)
   const unconfirmed = new Set<SharedMap>()
+  let closed: readonly StoredMap[] = []
   const hold = async (context: Visit): Promise<number> => {
     const { lyre, signal, print, warn } = context
+    await lyre.start({ signal })
+    const open = (await findMaps(lyre, { signal })).items.map(({ name }) => name)
+    const namesOf = ({ file }: StoredMap): string[] =>
+      open.filter((name) => stemOf(name) === file.replace(FILE_ENDING, ''))
+    closed = stored.filter((map) => namesOf(map).length === 0)
+    if (closed.length > 0) return 1
+
     const maps: SharedMap[] = []
-    for (const name of await findOpenMaps(context, stored)) {
+    for (const name of new Set(stored.flatMap(namesOf))) {
       print(sanitize(`${flags.dryRun ? 'would hold' : 'hold'} the map ${name} during the move`))
       if (flags.dryRun) continue
       const map = await openMap(lyre, name, { signal })
@@ -72,29 +93,18 @@ export async function withMapsHeld(
   }
 
   try {
-    return await visit({ ...networkFlags(flags), state }, io, hold)
+    const exitCode = await visit({ ...networkFlags(flags), state }, io, hold)
+    if (closed.length === 0) return exitCode
+    const reasons = closed.map((map) => describeClosed(project.name, map))
+    throw new UsageError(sanitize(`nothing is installed. ${reasons.join('. ')}`))
   } finally {
     if (unconfirmed.size === 0) rmSync(state, { recursive: true, force: true })
   }
 }
 
-/** The names of those maps that a node has open. It warns of the others. */
-async function findOpenMaps(
-  { lyre, signal, warn }: Visit,
-  stored: readonly StoredMap[],
-): Promise<Set<string>> {
-  await lyre.start({ signal })
-  const { items } = await findMaps(lyre, { signal })
-
-  const names = new Set<string>()
-  for (const { move, file } of stored) {
-    const stem = file.replace(FILE_ENDING, '')
-    const open = items.filter(({ name }) => stemOf(name) === stem)
-    const text = `the map ${stem} stays on ${move.from}, because no node has it open. If ${move.program.name} needs its entries, press Ctrl+C, and first get it running there`
-    if (open.length === 0) warn(sanitize(text))
-    for (const { name } of open) names.add(name)
-  }
-  return names
+function describeClosed(app: string, { from, program, file }: StoredMap): string {
+  const path = `/var/lib/${stateOf(app, program)}/maps/${file}`
+  return `The map ${file.replace(FILE_ENDING, '')} cannot leave ${from}, because no node has it open: first get ${program.name} running there. To go on without its entries, run there: sudo mv ${path} ${path}.old`
 }
 
 /** How the name of a map's file begins (maps.md 9.1). To hold a similar map too does no harm. */

@@ -5,10 +5,11 @@ import type { Membership } from '../admission.ts'
 import type { Findings } from '../machine/installer.ts'
 import { install, planMachine, type Setup } from '../machine-setup.ts'
 import type { Target } from '../ssh.ts'
-import { runInBatches } from './batches.ts'
-import { Handover, type OldCopy } from './handover.ts'
+import { runInBatches, type Verdict } from './batches.ts'
+import { Handover, type OldCopy, removeOldCopy } from './handover.ts'
 import type { Move } from './moves.ts'
 import type { InstallReport } from './report.ts'
+import { planSteps, type Step } from './steps.ts'
 
 /** What all machines of one command share. */
 export interface FleetRun extends Pick<Setup, 'flags' | 'io' | 'names' | 'rollout'> {
@@ -57,44 +58,81 @@ export async function installAll(
   moves: readonly Move[],
   membership: Membership,
 ): Promise<void> {
-  const { report, io } = run
-  const jobs = connected.map((one) => ({
-    ...one,
-    isRunning: one.findings.isRunning,
-    moves: moves.filter(({ to }) => to === one.machine.name),
-  }))
-  const oldCopyOf = (move: Move): OldCopy[] =>
-    connected
-      .filter(({ machine }) => machine.name === move.from && !report.hasPassed(machine))
-      .map(({ target }) => ({ ...move, source: target }))
+  const { report, flags } = run
+  const jobs = planSteps(
+    connected.map((one) => ({ ...one, isRunning: one.findings.isRunning })),
+    moves,
+  )
+  const copies = connected.flatMap(({ machine, target }) =>
+    moves
+      .filter(({ from }) => from === machine.name)
+      .map((move) => ({ ...move, machine, source: target })),
+  )
 
+  const latest = new Map<ProjectMachine, Step>()
+  const passed = new Set<string>()
   await runInBatches(jobs, async (job, isRetry) => {
     const { machine } = job
-    let hasSwitched = false
-    try {
-      if (isRetry) report.print(machine, 'trying again, because it may have needed a later machine')
-      run.names.delete(machine.name)
-      // An installer serves one installation.
-      const setup = setupOf(run, machine, isRetry ? await run.open(machine) : job.target)
-      const handover = new Handover(setup, job.moves.flatMap(oldCopyOf))
-      const beforeSwitch = async (): Promise<void> => {
-        await handover.stopOldCopies()
-        hasSwitched = true
-      }
-      const result = await install({ ...setup, beforeSwitch }, membership).catch(async (error) => {
-        await handover.undo()
-        throw error
-      })
-      report.pass(machine, result)
-      return 'passed'
-    } catch (error) {
-      report.fail(machine, error as Error)
-      // After a failed move, the former machine has to keep its copy.
-      if (job.moves.length > 0 || io.signal.aborted) return 'harmful'
-      if (!hasSwitched) return 'failed'
-      return job.isRunning ? 'harmful' : 'unhealthy'
-    } finally {
-      if (run.flags.local) await job.target.close()
-    }
+    if (isRetry) report.print(machine, 'trying again, because it may have needed a later machine')
+    const isRepeated = latest.has(machine)
+    latest.set(machine, job)
+
+    const oldCopies = copies.filter(({ to }) => to === machine.name && !passed.has(to))
+    const verdict = await installStep(run, { ...job, oldCopies, isRepeated }, membership)
+    if (verdict === 'passed') passed.add(machine.name)
+    return verdict
   })
+  if (flags.dryRun) return
+
+  // A failure has left these machines in the middle of their moves.
+  for (const copy of copies.filter(({ machine }) => !report.hasPassed(machine))) {
+    const receivers = moves.filter(({ program }) => program.name === copy.program.name)
+    if (receivers.every(({ to }) => passed.has(to)))
+      await removeOldCopy(copy, (line) => report.warn(copy.machine, line))
+  }
+  for (const [machine, { kept }] of latest) {
+    if (kept.length > 0 && passed.has(machine.name))
+      report.fail(machine, new Error('it has its new programs, but another machine has failed'))
+  }
+}
+
+interface Attempt extends Connected, Step {
+  readonly oldCopies: readonly OldCopy[]
+  /** Whether this run has used the machine's installer, which serves one installation. */
+  readonly isRepeated: boolean
+}
+
+async function installStep(
+  run: FleetRun,
+  { machine, target, findings, moves, kept, oldCopies, isRepeated }: Attempt,
+  membership: Membership,
+): Promise<Verdict> {
+  const { report, io } = run
+  let hasSwitched = false
+  try {
+    for (const { name } of kept) report.print(machine, `${name} stays until its new machine runs it`)
+    run.names.delete(machine.name)
+    const wanted = { ...machine, programs: [...machine.programs, ...kept] }
+    const setup = setupOf(run, wanted, isRepeated ? await run.open(machine) : target)
+
+    const handover = new Handover(setup, oldCopies)
+    const beforeSwitch = async (): Promise<void> => {
+      await handover.stopOldCopies()
+      hasSwitched = true
+    }
+    const result = await install({ ...setup, beforeSwitch }, membership).catch(async (error) => {
+      await handover.undo()
+      throw error
+    })
+    if (kept.length === 0) report.pass(machine, result)
+    return 'passed'
+  } catch (error) {
+    report.fail(machine, error as Error)
+    // After a failed move, the former machine has to keep its copy.
+    if (moves.length > 0 || io.signal.aborted) return 'harmful'
+    if (!hasSwitched) return 'failed'
+    return findings.isRunning ? 'harmful' : 'unhealthy'
+  } finally {
+    if (run.flags.local) await target.close()
+  }
 }

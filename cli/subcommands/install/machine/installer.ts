@@ -250,8 +250,9 @@ export class Installer {
     return units.filter((unit) => readHeartbeats(this.#machine, unit).nodes.length === 0)
   }
 
-  /** Stops a program that moves to another machine, or starts it again. */
-  async control(verb: 'start' | 'stop', name: string): Promise<void> {
+  /** Starts, stops or removes one copy of a program that moves. Its state stays. */
+  async control(verb: 'start' | 'stop' | 'remove', name: string): Promise<void> {
+    if (verb === 'remove') return await this.#removeProgram(name)
     await this.#machine.run('systemctl', verb, unitOf(this.#app, this.#program(name)))
   }
 
@@ -278,6 +279,18 @@ export class Installer {
     const isCurrent = (await this.#machine.targetOf(currentOf(this.#app))) === this.#id
     await this.#machine.remove(this.#incoming)
     if (!isCurrent) await this.#machine.remove(`${this.#installFolder}/${this.#id}`)
+  }
+
+  /** Changes the settings, so that neither a boot nor a deploy starts the program again. */
+  async #removeProgram(name: string): Promise<void> {
+    const saved = readSettings(this.#machine, this.#app)
+    if (!saved?.programs?.some((one) => one.name === name)) return
+
+    await this.control('stop', name)
+    const programs = saved.programs.filter((one) => one.name !== name)
+    // Each generation needs its own installer.
+    const installer = new Installer(this.#machine, this.#app)
+    await installer.install({ ...saved, programs }, { isSettingsOnly: true })
   }
 
   #program(name: string): Program {

@@ -12,6 +12,7 @@ import {
   reviewMove,
   unseenMoveWarnings,
 } from '../../../../cli/subcommands/install/fleet/moves.ts'
+import { planSteps } from '../../../../cli/subcommands/install/fleet/steps.ts'
 import { chooseMachines } from '../../../../cli/subcommands/install/fleet/usage.ts'
 import { targetsIn } from '../../../../cli/subcommands/programs/targets.ts'
 import { readProject } from '../../../../project/read.ts'
@@ -122,20 +123,39 @@ t.test('a program with a secret moves only together with its old machine', async
   t.match(reviewMove(project, move, ['b'], ['TOKEN']), /also runs there/)
 })
 
-t.test('after a failed move, the old copy starts only if the new one is gone', async (t) => {
-  const verbsIf = async (look: () => Promise<unknown>): Promise<string[]> => {
-    const verbs: string[] = []
-    const source = { control: async (verb: string) => void verbs.push(verb) }
-    const handover = new Handover({ target: { look } as never, print() {}, warn() {} }, [
-      { program: server.programs[1], from: 'a', to: 'b', source },
+t.test('a machine gives up a program only after the step of its receiver', async (t) => {
+  const machines = ['a', 'b', 'c'].map((name) => ({ machine: { ...plain, name } }))
+  const order = (...routes: string[]): string => {
+    const moves = routes.map(([from, to]) => ({ from, to, program: { name: from + to } }))
+    return planSteps(machines, moves as never)
+      .map(({ machine, kept }) => [machine, ...kept].map(({ name }) => name).join(' keeps '))
+      .join(', ')
+  }
+  t.equal(order(), 'a, b, c')
+  t.equal(order('ab', 'bc'), 'c, b, a')
+  t.equal(order('ab', 'ba'), 'a keeps ab, b, a, c')
+  t.equal(order('ab', 'bc', 'ca'), 'a keeps ab, c, b, a')
+})
+
+t.test('after a failed move, the old copy starts only when the new one has ended', async (t) => {
+  const stepsIf = async (...failing: string[]): Promise<string[]> => {
+    const steps: string[] = []
+    const copy = (age: string) => ({
+      async control(verb: string): Promise<void> {
+        if (failing.includes(`${verb} ${age}`)) throw new Error('it has failed')
+        steps.push(`${verb} ${age}`)
+      },
+    })
+    const handover = new Handover({ target: copy('new') as never, print() {}, warn() {} }, [
+      { program: server.programs[1], from: 'a', to: 'b', source: copy('old') },
     ])
     await handover.stopOldCopies()
     await handover.undo()
-    return verbs
+    return steps
   }
-  t.same(await verbsIf(async () => ({ settings: plain })), ['stop', 'start'])
-  t.same(await verbsIf(async () => ({ settings: server })), ['stop'])
-  t.same(await verbsIf(() => Promise.reject(new Error('the connection has ended'))), ['stop'])
+  t.same(await stepsIf(), ['stop old', 'remove new', 'start old'])
+  t.same(await stepsIf('remove new'), ['stop old', 'stop new', 'start old'])
+  t.same(await stepsIf('remove new', 'stop new'), ['stop old'])
 })
 
 const NEEDS_SH = { skip: IS_WINDOWS && 'Windows has no sh' }

@@ -3,7 +3,7 @@
 import { readdirSync } from 'node:fs'
 import { PassThrough } from 'node:stream'
 import t from 'tap'
-import { withMapsHeld } from '../../../../cli/subcommands/install/fleet/moved-maps.ts'
+import { findStoredMaps, withMapsHeld } from '../../../../cli/subcommands/install/fleet/moved-maps.ts'
 import { fileNameOf } from '../../../../protocol/maps/file-format.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
@@ -22,8 +22,8 @@ async function begin(t) {
   const root = newFolder(t)
   const errors = new PassThrough({ encoding: 'utf8' })
   const io = { network, errors, output: new PassThrough(), signal: new AbortController().signal }
-  const run = { project: { root, file: 'lyre.jsonc' }, flags: {}, io }
-  const stored = { move: { from: 'a', program: { name: 'heater' } }, file: fileNameOf('settings') }
+  const run = { project: { name: 'farm', root, file: 'lyre.jsonc' }, flags: {}, io }
+  const stored = { from: 'a', program: { name: 'heater' }, file: fileNameOf('settings') }
   const move = (install: () => Promise<void>) =>
     network.runUntil(withMapsHeld(run as never, [stored as never], install))
   return { network, start, old, move, errors, left: () => readdirSync(`${root}/.lyre`).sort() }
@@ -46,8 +46,27 @@ t.test('a map that no machine confirms stays on this computer', POSIX, async (t)
   t.match(left(), ['.gitignore', /^maps-/])
 })
 
-t.test('a map that no node has open is named before any machine changes', POSIX, async (t) => {
-  const { network, old, move, errors } = await begin(t)
+t.test('a map that no node has open is refused before any machine changes', POSIX, async (t) => {
+  const { network, old, move } = await begin(t)
   await network.runUntil(old.stop())
-  t.equal(await move(async () => void t.match(errors.read(), /map settings stays on a/)), 0)
+  await t.rejects(
+    move(async () => void t.fail('it has installed')),
+    /map settings cannot leave a.* \/var\/lib\/farm\/heater\/maps\/settings-/,
+  )
+})
+
+t.test('the maps of a program that is given up are held if it may have a successor', async (t) => {
+  const machine = (before: string[], after: string[]) => ({
+    machine: { programs: after.map((name) => ({ name })) },
+    findings: { settings: { programs: before.map((name) => ({ name })) } },
+    target: { mapFiles: async () => [fileNameOf('settings'), `${fileNameOf('left')}.old`] },
+  })
+  const held = async (...machines: object[]): Promise<string[]> =>
+    (await findStoredMaps(machines as never)).map(({ program }) => program.name)
+
+  t.same(await held(machine(['fan'], []), machine([], ['fan'])), ['fan'], 'moved')
+  t.same(await held(machine(['fan'], []), machine(['fan'], ['fan'])), ['fan'], 'half moved')
+  t.same(await held(machine(['fan', 'pump'], ['vent', 'pump'])), ['fan'], 'renamed')
+  t.same(await held(machine(['fan', 'pump'], ['pump'])), [], 'deleted')
+  t.same(await held(machine([''], ['fan'])), [], 'named for the first time')
 })
