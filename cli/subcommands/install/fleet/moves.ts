@@ -3,6 +3,7 @@
 import type { Project, ProjectMachine, ProjectProgram } from '../../../../project/model.ts'
 import { UsageError } from '../../../../src/index.ts'
 import { listNames } from '../../../shared/event-formatter.ts'
+import { APPS } from '../machine/machine.ts'
 import { commandFor, removalCommand } from './comparison.ts'
 
 export interface Move {
@@ -110,7 +111,9 @@ export function reviewMove(
   replaced: readonly string[] = [],
 ): string {
   const { program, from, to } = move
-  const notice = `${program.name} moves from ${from} to ${to} without its state, which stays in /var/lib/${project.name} on ${from}`
+  const data = project.data.map((path) => `${APPS}/${project.name}/${path}`).join(', ')
+  const dataNotice = data && `. The data in ${data} stays there too: copy what it needs`
+  const notice = `${program.name} moves from ${from} to ${to} without its state, which stays in /var/lib/${project.name} on ${from}${dataNotice}`
   if (connected.includes(from)) return notice
 
   const isListed = project.machines.some(({ name }) => name === from)

@@ -90,7 +90,7 @@ async function changeAll(
   const { moves, ready } = await planMoves(run, connected, hooks)
   if (ready.length === 0) return 1
 
-  const maps = await findStoredMaps(ready, moves)
+  const maps = await findStoredMaps(ready)
   let mapsCode = 0
   const listCode = await withRights(run, { machines, connected: ready }, hooks, async () => {
     const membership = await readMembership(run.flags, run.io)

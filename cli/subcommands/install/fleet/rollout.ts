@@ -11,6 +11,9 @@ import type { Move } from './moves.ts'
 import type { InstallReport } from './report.ts'
 import { planSteps, type Step } from './steps.ts'
 
+const NEW_CARD =
+  'a new SD card starts without the state and data of the old one, so a map that no other machine holds is empty'
+
 /** What all machines of one command share. */
 export interface FleetRun extends Pick<Setup, 'flags' | 'io' | 'names' | 'rollout'> {
   readonly project: Project
@@ -74,6 +77,7 @@ export async function installAll(
   await runInBatches(jobs, async (job, isRetry) => {
     const { machine } = job
     if (isRetry) report.print(machine, 'trying again, because it may have needed a later machine')
+    if (flags.replace && job.findings.units.length === 0) report.warn(machine, NEW_CARD)
     const isRepeated = latest.has(machine)
     latest.set(machine, job)
 
@@ -110,7 +114,8 @@ async function installStep(
   const { report, io } = run
   let hasSwitched = false
   try {
-    for (const { name } of kept) report.print(machine, `${name} stays until its new machine runs it`)
+    for (const { name } of kept)
+      report.print(machine, `${name} stays until its new machine runs it`)
     run.names.delete(machine.name)
     const wanted = { ...machine, programs: [...machine.programs, ...kept] }
     const setup = setupOf(run, wanted, isRepeated ? await run.open(machine) : target)

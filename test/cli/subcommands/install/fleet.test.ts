@@ -117,6 +117,11 @@ t.test('a machine keeps a program until its new machine can be installed', async
   t.same(waiting([plain], { a: ['deleted'] }), [])
 })
 
+t.test('a move names the data that stays behind', async (t) => {
+  const move = { program: plain.programs[0], from: 'a', to: 'b' }
+  t.match(reviewMove({ ...project, data: ['db'] }, move, ['a', 'b']), '/opt/lyre/farm/db stays')
+})
+
 t.test('a program with a secret moves only together with its old machine', async (t) => {
   const move = { program: { ...plain.programs[0], secrets: ['TOKEN'] }, from: 'a', to: 'b' }
   t.throws(() => reviewMove(project, move, ['b']), /TOKEN.* install a b/)

@@ -326,6 +326,16 @@ t.test('an undone takeover brings back the hand-written units', NEEDS_PROC, asyn
   t.same(await backUpUnits(site), backup)
 })
 
+t.test('a program that is given back no longer starts at a boot', NEEDS_PROC, async (t) => {
+  const { machine, install, starting } = begin(t, 'shop')
+  await install(named('door', 'till'))
+  const installer = new Installer(machine, 'shop')
+  await installer.control('remove', 'door')
+  await installer.close()
+  t.same(starting().sort(), ['shop-updates.service', 'shop@till.service'])
+  t.same((await installer.look()).settings.programs, [{ name: 'till' }])
+})
+
 t.test('the settings can change without the code', NEEDS_PROC, async (t) => {
   const { root, machine } = begin(t, 'shop')
   unpackSample('installed-machine.ndjson', root)

@@ -3,7 +3,10 @@
 import { readdirSync } from 'node:fs'
 import { PassThrough } from 'node:stream'
 import t from 'tap'
-import { findStoredMaps, withMapsHeld } from '../../../../cli/subcommands/install/fleet/moved-maps.ts'
+import {
+  findStoredMaps,
+  withMapsHeld,
+} from '../../../../cli/subcommands/install/fleet/moved-maps.ts'
 import { fileNameOf } from '../../../../protocol/maps/file-format.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
