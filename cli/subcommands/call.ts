@@ -39,6 +39,7 @@ import { findPeer, withPeer } from '../shared/peer-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
 import { type Subcommand, withChoice } from '../shared/subcommand.ts'
 import { unlessAborted, type Visit, visit } from '../shared/subcommand-runner.ts'
+import { hintsOfType } from '../shared/type-hints.ts'
 import { sanitize } from '../terminal/control-characters.ts'
 import { withoutBom } from '../terminal/line-reader.ts'
 import { decodeStream } from '../terminal/text-decoding.ts'
@@ -280,7 +281,9 @@ function reportFailure(
   // Use the handler's own message in JSON, because programs compare it.
   const why = json && error instanceof CallError ? error.reason : error.message
   const isUnnamed = isAll && !json && peer !== undefined && !why.includes(peer.name)
-  const hints = hasReachedPeer(error) ? [] : hintsOf(lyre.diagnostics())
+  const hints = hasReachedPeer(error)
+    ? hintsOfType(/arguments\[.*/.exec(why)?.[0] ?? '')
+    : hintsOf(lyre.diagnostics())
   printError(sanitize(isUnnamed ? `${peer.name}: ${why}` : why), hints, fieldsOf(peer))
 }
 

@@ -1,7 +1,9 @@
 // `lyre map get`: prints the entries of a map, or each change.
 
+import { defaultsInUse } from '../../../json/map-defaults.ts'
 import { conflictToJson, entryToJson, followMap, strandedOf } from '../../../json/maps.ts'
-import type { SharedMap } from '../../../src/libraries/maps/index.ts'
+import type { MapEntry, SharedMap } from '../../../src/libraries/maps/index.ts'
+import { watchDescriptions } from '../../../src/libraries/services/index.ts'
 import { listNames, pluralize, showValue } from '../../shared/event-formatter.ts'
 import { parseText } from '../../shared/flags.ts'
 import { completenessOf } from '../../shared/incomplete-results.ts'
@@ -52,7 +54,13 @@ Examples:
 function get(settings: GetSettings, io: ProcessIo, name: string, pattern = '*'): Promise<number> {
   return visitMaps(withoutState(settings), io, async (context) => {
     const { output, print, printJson, warn, printError } = context
+    // Holders answer in order, so their descriptions arrive before their entries.
+    const descriptions =
+      settings.json || settings.watch ? undefined : watchDescriptions(context.lyre)
     const { map, unruled, ...synced } = await reachMap(context, name, settings.wait)
+    if (descriptions !== undefined) {
+      reportDefaults(context, defaultsInUse(context.lyre, descriptions, map, pattern))
+    }
     if (unruled.length > 0) {
       const keys = sanitize(listNames(unruled.map(({ key }) => key)))
       warn(
@@ -104,6 +112,17 @@ function get(settings: GetSettings, io: ProcessIo, name: string, pattern = '*'):
     }
     return 0
   })
+}
+
+/** Writes to standard error, because scripts take the output for what is stored. */
+function reportDefaults(
+  { warn }: Visit,
+  defaults: readonly Pick<MapEntry, 'key' | 'value'>[],
+): void {
+  const lines = defaults.map(
+    ({ key, value }) => `${key} is not set, and defaults to ${showValue(value)}`,
+  )
+  for (const line of new Set(lines)) warn(sanitize(line))
 }
 
 /** Formats a value without truncating or wrapping it, because scripts read it. */

@@ -14,6 +14,7 @@ import { formatDuration, parseText, parseTimeoutMs, USER_NAME } from '../../shar
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { commaSeparated, createFlag } from '../../shared/subcommand.ts'
 import { unlessAborted, type Visit } from '../../shared/subcommand-runner.ts'
+import { hintsOfType } from '../../shared/type-hints.ts'
 import { defaultName } from '../../shared/user-identity.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { readLines } from '../../terminal/line-reader.ts'
@@ -105,8 +106,12 @@ export async function isAccepted(
   if (first === undefined) return true
   const nodes = refusals.map(({ node }) => node)
   const text = sanitize(`${listNames(nodes)} would ignore this, because ${first.reason}`)
+  const hints = [
+    'nothing was written: correct the value, or add --force',
+    ...hintsOfType(first.reason),
+  ]
   if (force) warn(text)
-  else printError(text, ['nothing was written: correct the value, or add --force'], { refusals })
+  else printError(text, hints, { refusals })
   return force === true
 }
 

@@ -1,6 +1,7 @@
 /** `lyre services` and `lyre call`. */
 
 import t from 'tap'
+import { z } from 'zod'
 import type { Lyre } from '../../../src/index.ts'
 import { defineService, serve, service } from '../../../src/libraries/services/index.ts'
 import { lyre } from '../../support/command.ts'
@@ -104,4 +105,15 @@ t.test('call gives advice about the network only if it has reached no server', a
   for (const words of ['lamp.dim', 'lamp.dim --all', 'lamp.hang', 'fan.stop --peer ada']) {
     t.match(await call(words), { code: 1, errors: /^(lyre: .*\n)+$/ }, words)
   }
+})
+
+t.test('call says how to pass digits as a string', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' })
+  serve(nodes[0], defineService('safe', { open: { arguments: z.tuple([z.string()]) } }), {
+    open() {},
+  })
+  t.match(await lyre(['call', 'safe.open', '1234'], { simulation }), {
+    code: 1,
+    errors: `'"1234"'`,
+  })
 })

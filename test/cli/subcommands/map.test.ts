@@ -119,6 +119,24 @@ t.test('a key that no program uses is written with a warning and a suggestion', 
   t.match(await map('set game minuts 5'), typo)
 })
 
+t.test('get names the defaults of unset keys, and set says how to write a type', async (t) => {
+  const { hold, map } = await simulate(t)
+  const keys = { pin: z.string().default('0042'), clues: z.boolean() }
+  await hold('room', { keys, defaults: true }, 'game')
+  t.match(await map('get game'), {
+    code: 0,
+    text: /^$/,
+    errors: 'pin is not set, and defaults to 0042',
+  })
+  t.match(await map('get game pin'), { code: 1, errors: 'defaults to 0042' })
+  t.same(JSON.parse((await map('get game --json')).text).entries, [])
+
+  t.match(await map('set game clues off'), { code: 1, errors: 'true or false' })
+  t.match(await map('set game pin 1234'), { code: 1, errors: `'"1234"'` })
+  await map('set game pin "1234"')
+  t.match(await map('get game'), { text: '1234', errors: /^$/ })
+})
+
 t.test('the JSON of get is read back unchanged, for one key and for a whole map', async (t) => {
   const { run, hold, map, door } = await simulate(t)
   const copy = await hold('nas', {}, 'copy')
