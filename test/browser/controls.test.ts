@@ -13,6 +13,7 @@ t.test('a person runs a room on a small screen, with a keyboard', async (t) => {
     locked: z.boolean().meta({ title: 'Door locked', call: 'room.lock' }),
     light: z.int().min(0).max(100).meta({ title: 'Light', unit: '%', call: 'room.dim' }),
     sound: z.enum(['silence', 'rain', 'thunder']).meta({ title: 'Sound', call: 'room.play' }),
+    heat: z.number().meta({ title: 'Heat', call: 'room.heat' }),
     clue: z.string().meta({ title: 'Clue', call: 'room.tell' }),
   })
   live.set('locked', true)
@@ -27,6 +28,7 @@ t.test('a person runs a room on a small screen, with a keyboard', async (t) => {
     dim: (percent) => live.set('light', Math.min(percent, 80)),
     play: (sound) => live.set('sound', sound),
     tell: (clue) => live.set('clue', clue),
+    heat: (degrees) => live.set('heat', degrees),
     fog: () => new Promise(() => {}),
   })
   const page = await open(server.url)
@@ -51,6 +53,12 @@ t.test('a person runs a room on a small screen, with a keyboard', async (t) => {
     await page.getByRole('textbox', { name: 'Clue' }).fill('42')
     await page.keyboard.press('Enter')
     await t.resolves(shows(page, 'Overview', /Sound rain.*Clue 42/))
+  })
+
+  await t.test('a number may have a decimal comma', async (t) => {
+    await page.getByRole('textbox', { name: 'Heat' }).pressSequentially('21,5')
+    await page.keyboard.press('Enter')
+    await t.resolves(shows(page, 'Overview', 'Heat 21.5'))
   })
 
   await t.test('a call without an answer can be cancelled', async (t) => {

@@ -4,7 +4,9 @@ import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Control, ControlOption, ControlValue, NumberInput } from '../../shared/controls.ts'
 import type { ValueRow } from '../../shared/values.ts'
+import { readNumber } from '../fields/field-texts.ts'
 import { formatted, label } from '../text-formatting.ts'
+import { SliderTouch } from './slider-touch.ts'
 
 /** A choice with more options is a menu. */
 const BUTTONS_MAX = 6
@@ -127,6 +129,7 @@ function Choice(props: InputProps & { readonly options: readonly ControlOption[]
 function Slider(props: InputProps & { readonly range: NumberInput }): VNode {
   const { control, row, range, send } = props
   const [shown, setDraft] = useDraft(row?.number ?? range.min ?? 0, props.isBusy)
+  const [touch] = useState(() => new SliderTouch())
   return (
     <>
       <Caption control={control} state={stateOf(props)} />
@@ -142,7 +145,14 @@ function Slider(props: InputProps & { readonly range: NumberInput }): VNode {
           value={shown}
           onInput={({ currentTarget: { valueAsNumber } }) => {
             setDraft(valueAsNumber)
-            send(valueAsNumber)
+            touch.input(() => send(valueAsNumber))
+          }}
+          onPointerDown={(event) => touch.start(event)}
+          onPointerMove={(event) => touch.move(event)}
+          onPointerUp={() => touch.accept()}
+          onPointerCancel={() => {
+            touch.cancel()
+            setDraft(undefined)
           }}
         />
         <small>{range.max}</small>
@@ -151,16 +161,28 @@ function Slider(props: InputProps & { readonly range: NumberInput }): VNode {
   )
 }
 
-/** A field for a string, or for a number if it has a range. The browser checks the limits. */
+/** A field for a string, or for a number if it has a range. `type=number` would read 21,5 as 215. */
 function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
   const { control, range, send } = props
   const submit = (event: Event): void => {
     event.preventDefault()
     const field = (event.currentTarget as HTMLFormElement).elements[0] as HTMLInputElement
-    send(range === undefined ? field.value : field.valueAsNumber)
+    if (range === undefined) {
+      send(field.value)
+      return
+    }
+
+    // The steps of a hint count from its minimum. If that is no multiple, the device checks them.
+    const step = Number.isInteger((range.min ?? 0) / (range.step ?? 1)) ? range.step : undefined
+    const { value, mistake } = readNumber(
+      { ...range, kind: 'number', isInteger: false, step },
+      field.value.trim(),
+    )
+    field.setCustomValidity(mistake ?? '')
+    if (field.reportValidity()) send(value as number)
   }
 
-  const { min, max, step = 'any' } = range ?? {}
+  const { min, max } = range ?? {}
   const limits = [min !== undefined && `from ${min}`, max !== undefined && `up to ${max}`]
   return (
     <>
@@ -169,7 +191,8 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
         <input
           aria-label={label(control.title)}
           placeholder={limits.filter(Boolean).join(' ')}
-          {...(range && { type: 'number', required: true, min, max, step })}
+          inputMode={(min ?? -1) >= 0 ? 'decimal' : 'text'}
+          onInput={({ currentTarget }) => currentTarget.setCustomValidity('')}
         />
         <button type="submit">Set</button>
       </form>
@@ -178,7 +201,7 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
 }
 
 /** The position that the user has chosen while its call is under way, and else the real one. */
-function useDraft(real: number, isBusy: boolean): [number, (draft: number) => void] {
+function useDraft(real: number, isBusy: boolean): [number, (draft: number | undefined) => void] {
   const [draft, setDraft] = useState<number>()
   useEffect(() => {
     const timer = isBusy ? undefined : setTimeout(() => setDraft(undefined), SETTLING_MS)

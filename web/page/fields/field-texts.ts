@@ -152,7 +152,7 @@ function read(field: Field, text: string): Reading {
   return chosen ? { value: chosen.value } : { mistake: 'Choose one.' }
 }
 
-function readNumber(field: NumberField, text: string): Reading {
+export function readNumber(field: NumberField, text: string): Reading {
   const value = Number(DECIMAL_COMMA.test(text) ? text.replace(',', '.') : text)
   if (text === '' || !Number.isFinite(value)) return { mistake: 'Enter a number.' }
   if (/^-?\d+$/.test(text) && !Number.isSafeInteger(value)) {
