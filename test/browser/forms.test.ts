@@ -12,6 +12,10 @@ import { createNodes } from '../support/nodes.ts'
 
 const keys = {
   minutes: z.int().min(1).max(120).default(60).meta({ title: 'Playing time', unit: 'min' }),
+  welcome: z
+    .string()
+    .regex(/^Hello/)
+    .default('Hello\nteam'),
   hints: z.boolean(),
   'team/*': z.object({ name: z.string(), level: z.enum(['easy', 'hard']) }),
 }
@@ -64,6 +68,18 @@ t.test('staff operate a room without typing JSON', async (t) => {
     await button('Save anyway').click()
     await shows(page, 'Maps', /is stored on room. room would ignore this/)
     t.equal(map.get('minutes'), 60)
+    await button(/^Close$/).click()
+  })
+
+  await t.test('a value that only its holder can refuse is marked in the list', async (t) => {
+    await button('Change welcome').click()
+    await field('Value').fill('Bye')
+    t.equal(await page.locator('.entry-form textarea').count(), 1, 'it still takes line breaks')
+    await button('Save').click()
+    await shows(page, 'Maps', /the right format.*not the previous value/)
+    await button('Save anyway').click()
+    await shows(page, 'Maps', /Bye\s*A program does not allow this value.*welcome is stored/)
+    t.notMatch(await page.locator('summary', { hasText: 'game on' }).innerText(), 'page')
     await button(/^Close$/).click()
   })
 

@@ -1,6 +1,8 @@
 /** The page tells nodes that it has not heard yet from nodes that are not there. */
 
 import t from 'tap'
+import { z } from 'zod'
+import { openMap } from '../../src/libraries/maps/index.ts'
 import { NodeDescriptions } from '../../web/server/node-descriptions.ts'
 import { Overviews } from '../../web/server/operations/overview.ts'
 import { LiveView } from '../../web/server/view-models/live-view.ts'
@@ -55,4 +57,26 @@ t.test('one early look of the page causes no warning for the program of its node
   new Overviews(host, new NodeDescriptions(host)).get()
   await simulation.run(10_000)
   t.same(warnings, [])
+})
+
+t.test('the settings of a program that is off stay known while a keeper has the map', async (t) => {
+  const { simulation, host, open } = await start(t)
+  await open()
+  const [room, keeper] = ['room', 'keeper'].map((name) =>
+    simulation.createLyre({ name, state: '/state' }),
+  )
+  await simulation.runUntil(openMap(room, 'game', { keys: { minutes: z.int().max(120) } }))
+  await simulation.runUntil(openMap(keeper, 'game'))
+  const descriptions = new NodeDescriptions(host)
+  descriptions.rows()
+  const declarers = async () => {
+    await simulation.run(5_000)
+    return descriptions.rows().flatMap(({ nodes, settings }) => settings.map(() => nodes))
+  }
+
+  t.same(await declarers(), [[room.uuid]])
+  await simulation.runUntil(room.stop())
+  t.same(await declarers(), [[]])
+  await simulation.runUntil(keeper.stop())
+  t.same(await declarers(), [])
 })

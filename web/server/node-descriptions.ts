@@ -4,6 +4,7 @@ import type { Description } from '../../protocol/descriptions/descriptions.ts'
 import { decodeDescription } from '../../protocol/descriptions/reading.ts'
 import { type Lyre, UsageError } from '../../src/index.ts'
 import { type DescriptionWatch, describerOf, watchDescriptions } from '../../src/libraries/kit.ts'
+import { listMaps } from '../../src/libraries/maps/index.ts'
 import type { DescriptionRow } from '../shared/operations.ts'
 
 /** The most characters of JSON that a page gets. Further nodes keep their fields for JSON. */
@@ -12,6 +13,7 @@ const ROWS_LENGTH_MAX = 800_000
 export class NodeDescriptions {
   readonly #lyre: Lyre
   readonly #texts = new WeakMap<Description, string>()
+  #rows: DescriptionRow[] = []
   #watch: DescriptionWatch | undefined
   #own: { readonly message: Uint8Array; readonly description: Description } | undefined
 
@@ -48,7 +50,22 @@ export class NodeDescriptions {
       }
       rows.get(text)?.nodes.push(uuid)
     }
-    return [...rows.values()]
+
+    const present = [...rows.values()]
+    const absent = this.#absentRow(present)
+    const isListed = absent.settings.length > 0 && JSON.stringify(absent).length <= room
+    this.#rows = isListed ? [...present, absent] : present
+    return this.#rows
+  }
+
+  /** The last known settings of the maps that a keeper holds while their programs are off. */
+  #absentRow(present: readonly DescriptionRow[]): DescriptionRow {
+    const undescribed = new Set(listMaps(this.#lyre).map(({ name }) => name))
+    for (const { map } of present.flatMap((row) => row.settings)) undescribed.delete(map)
+    const settings = this.#rows
+      .flatMap((row) => row.settings)
+      .filter(({ map }) => undescribed.has(map))
+    return { nodes: [], methods: [], settings, isPartial: false }
   }
 
   close(): void {

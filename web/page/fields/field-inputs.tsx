@@ -11,6 +11,8 @@ interface CommonProps {
   readonly name: string
   /** False until the user submits the form, because half-typed input is no mistake. */
   readonly showsMistakes: boolean
+  /** Whether the input takes line breaks even while its text has none. */
+  readonly isMultiline?: boolean
   readonly onEdit: (name: string, text: string) => void
 }
 
@@ -65,7 +67,7 @@ function LabelledInput(props: InputProps): VNode {
   )
 }
 
-function BareInput({ id, input, showsMistakes, onEdit }: InputProps): VNode {
+function BareInput({ id, input, showsMistakes, isMultiline, onEdit }: InputProps): VNode {
   const { name, field, text, mistake } = input
   const take = (event: Event): void => {
     const { value, checked } = event.currentTarget as HTMLInputElement
@@ -95,7 +97,7 @@ function BareInput({ id, input, showsMistakes, onEdit }: InputProps): VNode {
   }
 
   // An input would remove the line breaks.
-  if (text.includes('\n')) return <textarea {...common} rows={4} value={text} />
+  if (isMultiline || text.includes('\n')) return <textarea {...common} rows={4} value={text} />
   // The number pad of an iPhone has no minus.
   const hasPad = field.kind === 'number' && (field.min ?? -1) >= 0
   return (

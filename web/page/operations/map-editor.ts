@@ -1,6 +1,6 @@
 // The state of the form of a map, and what its buttons do.
 
-import { useRef, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import type { MapEntry } from '../../../src/libraries/maps/types.ts'
 import type { MapCopy } from '../../client/map-replica.ts'
 import { toBase64 } from '../../shared/json-encoding.ts'
@@ -8,7 +8,8 @@ import type { KeysCheck, TypedValue } from '../../shared/maps.ts'
 import { type Edits, type Filled, fill, hasMistake } from '../fields/field-texts.ts'
 import type { Viewer } from '../page-state.ts'
 import { label } from '../text-formatting.ts'
-import { doubtsOf, failureOf, listNodes, type Outcome, objectionsOf, write } from './map-saving.ts'
+import { type KeyChange, KeyChanges } from './map-changes.ts'
+import { doubtsOf, listNodes, type Outcome, objectionsOf, write } from './map-saving.ts'
 import type { DeclaredSettings } from './map-settings.ts'
 
 /** A stored entry, or a setting that is not set. */
@@ -44,6 +45,8 @@ interface EditedMap {
 
 export interface Editor extends Change {
   readonly outcome: Outcome | undefined
+  /** The changes of other keys, which the form names. */
+  readonly others: readonly KeyChange[]
   edit(changes: Partial<Draft>): void
   save(event: Event): void
   remove(key: string): void
@@ -57,24 +60,20 @@ const EMPTY: Draft = { key: '', text: '', edits: new Map(), expires: '' }
 export function useEditor(map: EditedMap): Editor {
   const { copy, settings } = map
   const [draft, setDraft] = useState(EMPTY)
-  const [last, setLast] = useState<Outcome & { readonly draft?: Draft }>()
-  const isBusy = useRef(false)
+  const [, redraw] = useState({})
+  const [started] = useState(() => new KeyChanges(() => redraw({})))
   const change = changeOf(map, draft)
+  const last = change.key === '' ? started.all.at(-1) : started.get(change.key)
+  const others = started.all.filter((each) => each !== last)
   // A warning that arrives after a further edit must not confirm the new value.
-  const isOutdated = last?.kind === 'doubt' && last.draft !== draft
-  const outcome: Outcome | undefined = isOutdated ? { ...last, kind: 'failed' } : last
+  const isOutdated = last?.outcome.kind === 'doubt' && last.source !== draft
+  const outcome: Outcome | undefined = isOutdated
+    ? { ...last.outcome, kind: 'failed' }
+    : last?.outcome
 
-  /** Ignores further taps while a change is in progress. */
-  const act = async (work: () => Promise<Outcome>): Promise<void> => {
-    if (isBusy.current) return
-    isBusy.current = true
-    setLast({ kind: 'waiting', text: 'Saving…' })
-    setLast({ ...(await work().catch(failureOf)), draft })
-    isBusy.current = false
-  }
   const replace = (next: Draft): void => {
     setDraft(next)
-    if (!isBusy.current) setLast(undefined)
+    started.dismiss(last)
   }
 
   const save = (event: Event): void => {
@@ -82,12 +81,16 @@ export function useEditor(map: EditedMap): Editor {
     const isInRow = change.filled && draft.taken?.key === change.key
     const next = isInRow ? { ...draft, edits: EMPTY.edits } : EMPTY
     const onWritten = (): void => setDraft((present) => (present === draft ? next : present))
-    void act(() => saveChange(map, change, outcome?.kind === 'doubt', onWritten))
+    started.start(change.key, draft, () =>
+      saveChange(map, change, outcome?.kind === 'doubt', onWritten),
+    )
   }
   const remove = (key: string): void => {
     const title = settings.titleOf(key)
     if (!confirm(`Delete ${label(title, 255)} on all nodes?`)) return
-    void act(() => write(copy, { mapDelete: copy.name, key }, `${label(title)} is deleted`))
+    started.start(key, 'delete', () =>
+      write(copy, { mapDelete: copy.name, key }, `${label(title)} is deleted`),
+    )
   }
   const take = (row: Row): void => {
     const { key, value, expiresInMs } = row
@@ -95,7 +98,7 @@ export function useEditor(map: EditedMap): Editor {
     replace({ ...EMPTY, key, text: textOf(value), expires, taken: { ...row } })
   }
   const edit = (changes: Partial<Draft>): void => replace({ ...draft, ...changes })
-  return { ...change, outcome, edit, save, remove, take, clear: () => replace(EMPTY) }
+  return { ...change, outcome, others, edit, save, remove, take, clear: () => replace(EMPTY) }
 }
 
 function changeOf({ copy, stranded, settings }: EditedMap, draft: Draft): Change {
@@ -133,21 +136,26 @@ async function saveChange(
     { mapCheck: copy.name, entries: [entry], withKeys: true },
     false,
   )
-  const objections = objectionsOf(check)
+  const isExplained = filled !== undefined && hasMistake(filled)
+  const objections = objectionsOf(check, isExplained && !isConfirmed)
   const doubts = doubtsOf(typed, previous, filled !== undefined).map((text) => `The value ${text}.`)
-  const isInDoubt = objections.length + doubts.length > 0 || (filled && hasMistake(filled))
+  const isInDoubt = objections.length + doubts.length > 0 || isExplained
   if (isInDoubt && !isConfirmed) {
     return { kind: 'doubt', text: [...objections, ...doubts, 'Nothing was changed yet.'].join(' ') }
   }
 
   const command = { mapSet: copy.name, ...entry, expiresMs: typed.expiresMs }
-  const verb = objections.length > 0 ? 'stored' : 'saved'
+  const verb = objections.length > 0 || isExplained ? 'stored' : 'saved'
   const { kind, text } = await write(copy, command, `${label(settings.titleOf(key))} is ${verb}`)
   onWritten()
   if (check.unknown.length > 0) {
     objections.push(`${listNodes(check.unknown)} could not be asked, and may ignore it.`)
   }
-  return { kind: objections.length > 0 ? 'failed' : kind, text: [text, ...objections].join(' ') }
+  const notes = settings.hasProgram ? [] : ['No present program declares which values it accepts.']
+  return {
+    kind: objections.length > 0 ? 'failed' : kind,
+    text: [text, ...objections, ...notes].join(' '),
+  }
 }
 
 /** Formats a value for the form as JSON, so that the string "17" stays a string when it is saved again. */

@@ -17,7 +17,7 @@ interface FormProps {
 }
 
 export function EntryForm(props: FormProps): VNode {
-  const { draft, filled, outcome, save, clear } = props.editor
+  const { draft, filled, outcome, others, save, clear } = props.editor
   const form = useRef<HTMLFormElement>(null)
   // On a phone, the result may be off screen below a long list.
   useEffect(() => {
@@ -34,10 +34,15 @@ export function EntryForm(props: FormProps): VNode {
     clear()
   }
 
-  const hasFailed = outcome?.kind === 'failed' || outcome?.kind === 'doubt'
+  const hasFailed = isFailure(outcome)
   return (
     <form ref={form} class="entry-form" onSubmit={save}>
       <Fields {...props} hasFailed={hasFailed} />
+      {others.map(({ key, outcome }) => (
+        <p key={key} role="alert" class={isFailure(outcome) ? 'failure' : ''}>
+          {plain(`${props.settings.titleOf(key)}: ${outcome.text}`)}
+        </p>
+      ))}
       <p role="status" class={hasFailed ? 'failure' : ''}>
         {plain(outcome?.text ?? '')}
       </p>
@@ -59,12 +64,19 @@ export function EntryForm(props: FormProps): VNode {
   )
 }
 
+function isFailure(outcome: Editor['outcome']): boolean {
+  return outcome?.kind === 'failed' || outcome?.kind === 'doubt'
+}
+
 function Fields(props: FormProps & { readonly hasFailed: boolean }): VNode {
   const { map, settings, isInRow, hasFailed } = props
   const { draft, key, filled, edit } = props.editor
   // The keys of a pattern, such as cards, often expire. A single setting rarely does.
   const hasExpiry =
     !isInRow || draft.taken?.expiresInMs !== undefined || !settings.keys.includes(key)
+  const isMultiline = [settings.get(key)?.default, draft.taken?.value].some(
+    (value) => typeof value === 'string' && value.includes('\n'),
+  )
   const example = plain(settings.patterns[0] ?? 'card/*', 60).replaceAll('*', '17')
   return (
     <>
@@ -94,6 +106,7 @@ function Fields(props: FormProps & { readonly hasFailed: boolean }): VNode {
           id={`setting/${map.replaceAll(' ', '*')}/value`}
           name="Value"
           filled={filled}
+          isMultiline={isMultiline}
           showsMistakes={hasFailed}
           onEdit={(name, text) => edit({ edits: new Map(draft.edits).set(name, text) })}
         />

@@ -13,6 +13,8 @@ interface RowProps {
   readonly row: Row
   readonly settings: DeclaredSettings
   readonly actions: Editor | undefined
+  /** The keys whose values a holder ignores. */
+  readonly refused: readonly string[]
   readonly isStranded?: boolean
   readonly children?: ComponentChildren
 }
@@ -64,12 +66,13 @@ export function MapRow(props: RowProps): VNode {
   )
 }
 
-function Value({ row: { key, value, writer }, settings }: RowProps): VNode {
+function Value({ row: { key, value, writer }, settings, refused }: RowProps): VNode {
   const field = settings.get(key)?.field ?? { kind: 'other' }
   const words = formatValue(field, value)
   const json = value instanceof Uint8Array ? counted(value.length, 'byte') : textOf(value)
   const text = <bdi>{plain(words ?? json, SHOWN_LENGTH_MAX)}</bdi>
-  const isInvalid = writer !== undefined && hasMistake(fill(field, new Map(), value))
+  const isInvalid =
+    writer !== undefined && (refused.includes(key) || hasMistake(fill(field, new Map(), value)))
   return (
     <>
       {words === undefined ? <code>{text}</code> : text}

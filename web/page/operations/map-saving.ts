@@ -16,8 +16,8 @@ export interface Outcome {
   readonly text: string
 }
 
-/** Why programs would ignore a value, as sentences. */
-export function objectionsOf({ refusals, unused }: KeysCheck): string[] {
+/** Why programs would ignore a value, as sentences. @param isExplained by the form itself. */
+export function objectionsOf({ refusals, unused }: KeysCheck, isExplained: boolean): string[] {
   const sentences = unused.map(
     (text) => `${text.replace(/^no/, 'No')}${text.endsWith('?') ? '' : '.'}`,
   )
@@ -26,9 +26,11 @@ export function objectionsOf({ refusals, unused }: KeysCheck): string[] {
 
   const reason = first.reason
     .replace(`the value of ${first.key} is invalid: `, '')
+    .replace(/Invalid string: must match pattern .*/, 'it does not have the right format')
     .replace(/\.$/, '')
   return [
-    `${listNodes(refusals.map(({ node }) => node))} would ignore this: ${reason}.`,
+    `${listNodes(refusals.map(({ node }) => node))} would ignore this${isExplained ? '' : `: ${reason}`}.`,
+    'With this value stored, a program uses its default or nothing, and not the previous value.',
     ...sentences,
   ]
 }

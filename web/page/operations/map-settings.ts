@@ -18,6 +18,8 @@ export class DeclaredSettings {
   /** The declared keys, without patterns. */
   readonly keys: readonly string[]
   readonly patterns: readonly string[]
+  /** Whether a present program declares keys. Those of an absent one may still be known. */
+  readonly hasProgram: boolean
   readonly #settings: readonly Setting[]
 
   constructor(map: string, rows: readonly DescriptionRow[]) {
@@ -25,6 +27,9 @@ export class DeclaredSettings {
     this.#settings = Array.from(
       groupBy(declared, ({ key }) => key),
       ([key, all]) => merge(key, all),
+    )
+    this.hasProgram = rows.some(
+      ({ nodes, settings }) => nodes.length > 0 && settings.some((each) => each.map === map),
     )
     const names = this.#settings.map(({ key }) => key)
     this.keys = names.filter((name) => !name.includes('*'))

@@ -4,6 +4,7 @@ import { render, type VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { MapEntry } from '../../../src/libraries/maps/types.ts'
 import { MapCopy } from '../../client/map-replica.ts'
+import type { KeysCheck } from '../../shared/maps.ts'
 import type { DescriptionRow } from '../../shared/operations.ts'
 import type { Viewer } from '../page-state.ts'
 import { counted, inOrder, plain } from '../text-formatting.ts'
@@ -69,12 +70,39 @@ function useStranded(copy: MapCopy): readonly MapEntry[] {
   return entries
 }
 
+/** The single settings that a holder ignores. Only holders can check patterns and refinements. */
+function useRefused(copy: MapCopy, settings: DeclaredSettings): readonly string[] {
+  const [refused, setRefused] = useState<readonly string[]>([])
+  const stored = settings.keys
+    .map((key) => ({ key, value: copy.get(key)?.value, isBytes: false }))
+    .filter(({ value }) => value !== undefined && !(value instanceof Uint8Array))
+
+  useEffect(() => {
+    let isCurrent = true
+    const ask = async (entries: typeof stored): Promise<string[]> => {
+      if (entries.length === 0 || !isCurrent) return []
+      const { refusals } = await copy.ask<KeysCheck>({ mapCheck: copy.name, entries }, false)
+      // Each holder names only its first refusal.
+      const keys = refusals.map(({ key }) => key)
+      const rest = entries.filter(({ key }) => !keys.includes(key))
+      return rest.length === entries.length ? [] : [...keys, ...(await ask(rest))]
+    }
+    const show = (keys: readonly string[]) => isCurrent && setRefused(keys)
+    ask(stored).then(show, () => show([]))
+    return () => {
+      isCurrent = false
+    }
+  }, [copy, JSON.stringify(stored), copy.status?.holders.join()])
+  return refused
+}
+
 function OpenMap({ name, viewer, canAct, descriptions }: ViewProps): VNode {
   const { copy, version, error } = useCopy(viewer, name)
   const [search, setSearch] = useState('')
   const [countMax, setCountMax] = useState(SHORT_LIST)
   const stranded = useStranded(copy)
   const settings = useMemo(() => new DeclaredSettings(name, descriptions), [name, descriptions])
+  const refused = useRefused(copy, settings)
   const editor = useEditor({ viewer, copy, stranded, settings })
   const keys = useMemo(
     () => keysOf(copy, settings),
@@ -95,7 +123,7 @@ function OpenMap({ name, viewer, canAct, descriptions }: ViewProps): VNode {
   const isTaken = editor.filled && editor.draft.taken?.key === editor.key
   const edited = isTaken ? rows.find(({ key }) => key === editor.key) : undefined
   const form = <EntryForm map={name} editor={editor} settings={settings} isInRow={!!edited} />
-  const common = { settings, actions: canAct ? editor : undefined }
+  const common = { settings, refused, actions: canAct ? editor : undefined }
   return (
     <>
       {error !== undefined && <p class="failure sentence">{plain(error.message)}</p>}

@@ -40,6 +40,8 @@ function MapCard({ row, viewer, viewModel }: PaneProps & { readonly row: PeerMap
     const element = place.current!
     return () => view?.draw(element, undefined)
   }, [])
+  // The server reads a map through a node of this name, which stores nothing.
+  const nodes = row.nodes.filter((name) => name !== 'page')
   return (
     <li>
       <details onToggle={({ currentTarget }) => void toggle(currentTarget.open)}>
@@ -47,7 +49,7 @@ function MapCard({ row, viewer, viewModel }: PaneProps & { readonly row: PeerMap
           <b>
             <Name of={row.name} />
           </b>{' '}
-          on <Names of={row.nodes} />
+          on {nodes.length > 0 ? <Names of={nodes} /> : 'no present node'}
         </summary>
         {state === 'failed' && (
           <p class="failure">The server cannot be reached: open the map again.</p>

@@ -55,6 +55,8 @@ export function cardsOf(viewModel: ViewModel, sources: Sources): Card[] {
   const statusOf = new Map(statuses.map((status) => [status.node, status]))
   const cards = nodes
     .filter(({ condition, death }) => condition !== 'gone' || death)
+    // The server acts for the page through nodes of this name, which are no devices.
+    .filter(({ name, kind }) => name !== 'page' || kind === 'program')
     .map((node): Card => {
       const controls = controlsOf.get(node.id) ?? []
       const rows = sources.readings.get(node.id) ?? []
