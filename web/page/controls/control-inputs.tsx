@@ -161,7 +161,7 @@ function Slider(props: InputProps & { readonly range: NumberInput }): VNode {
   )
 }
 
-/** A field for a string, or for a number if it has a range. `type=number` would read 21,5 as 215. */
+/** A field for a string, or for a number if it has a range. `type=number` reads 21,5 as 215. */
 function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
   const { control, range, send } = props
   const submit = (event: Event): void => {
