@@ -32,5 +32,5 @@ t.test('a page says which side to upgrade', async (t) => {
 
 t.test('on a server, the client names the remedy', async (t) => {
   await t.rejects(join(), { name: 'UsageError', message: /useEffect/ })
-  t.throws(() => use({}, defineService('lamp')), { message: /condition 'node'/ })
+  t.throws(() => use({}, defineService('lamp')), { message: /result of await join/ })
 })
