@@ -12,6 +12,7 @@ import {
   type TabPost,
 } from '../../shared/tab-protocol.ts'
 import { Refusal } from '../http-error.ts'
+import type { EncodedEvent } from '../tabs/tab-send-queue.ts'
 import type { Tabs } from '../tabs/tabs.ts'
 import { checkDirect, checkHost, checkOrigin, checkToken, tokenOf } from './access-checks.ts'
 import type { Addresses } from './addresses.ts'
@@ -94,7 +95,13 @@ async function answerTab(
   if (path !== GOODBYE_PATH) checkToken(tokenOf(request), site.token)
   const method = path === EVENTS_PATH ? 'GET' : 'POST'
   if (request.method !== method) throw new Refusal(405, `this path needs ${method}`)
-  if (path === EVENTS_PATH) return stream(site.tabs, response)
+
+  // A site that forwards to us, as Next.js does, cannot shut down until its connections have ended.
+  const { host, 'x-forwarded-host': siteHost = host } = request.headers
+  const isForwarded = siteHost !== host
+  if (isForwarded) response.setHeader('connection', 'close')
+
+  if (path === EVENTS_PATH) return stream(site.tabs, response, isForwarded)
   const post = await (path === POST_PATH ? site.posts.read(request) : readGoodbye(site, request))
   response.end(String(site.tabs.handlePost(post)))
 }
@@ -126,7 +133,7 @@ async function readGoodbye(site: Site, request: IncomingMessage): Promise<TabPos
   return { ...post, isLast: true }
 }
 
-function stream(tabs: Tabs, response: ServerResponse): void {
+function stream(tabs: Tabs, response: ServerResponse, endsIfUnused: boolean): void {
   response.writeHead(200, {
     // Proxies must neither buffer nor compress the events.
     'cache-control': 'no-store, no-transform',
@@ -134,11 +141,13 @@ function stream(tabs: Tabs, response: ServerResponse): void {
     'x-accel-buffering': 'no',
   })
   let unreadCount = 0
-  const isFull = (): boolean => response.writableNeedDrain || response.destroyed
-  const remove = tabs.addStream((event) => {
+  const isFull = (): boolean =>
+    response.writableNeedDrain || response.writableEnded || response.destroyed
+  const write = (event: EncodedEvent): void => {
     unreadCount = isFull() ? unreadCount + 1 : 0
     if (unreadCount > UNREAD_BEATS_MAX) response.destroy()
-    else response.write(event)
-  }, isFull)
+    else if (!response.writableEnded) response.write(event)
+  }
+  const remove = tabs.addStream(write, isFull, () => endsIfUnused && response.end())
   response.on('drain', () => tabs.handleDrain()).on('close', remove)
 }

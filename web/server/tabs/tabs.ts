@@ -18,6 +18,13 @@ import { type BrowserStream, type EncodedEvent, formatEvent } from './tab-send-q
 const TABS_MAX = 1_024
 /** A silent tab is kept this much longer than the expiry timeout, so that peers report its node as timed out instead of as stopped. */
 const GRACE_MS = 5_000
+/** Tabs answer each heartbeat with a post, so a stream is unused after this many without one. */
+const UNANSWERED_BEATS_MAX = 7
+
+interface OpenStream extends BrowserStream {
+  readonly handleUnused: (() => void) | undefined
+  unansweredCount: number
+}
 
 /** What tabs are connected to. */
 export interface TabsOptions extends Pick<TabServices, 'viewModel'> {
@@ -44,7 +51,7 @@ export class Tabs {
   readonly #maps: TabMaps | undefined
   readonly #keepMs: number
   readonly #tabs = new Map<string, Tab>()
-  readonly #streams = new Map<string, BrowserStream>()
+  readonly #streams = new Map<string, OpenStream>()
   #cancelBeat = (): void => {}
 
   constructor({
@@ -107,9 +114,13 @@ export class Tabs {
   }
 
   /** @returns a function to call when the stream has ended. */
-  addStream(write: BrowserStream['write'], isFull = (): boolean => false): () => void {
+  addStream(
+    write: BrowserStream['write'],
+    isFull = (): boolean => false,
+    handleUnused?: () => void,
+  ): () => void {
     const stream = randomUUID()
-    this.#streams.set(stream, { write, isFull })
+    this.#streams.set(stream, { write, isFull, handleUnused, unansweredCount: 0 })
     write(this.#beatFor(stream))
     return () => this.#streams.delete(stream)
   }
@@ -123,7 +134,10 @@ export class Tabs {
       tab = new Tab(post.tab, this.#services)
       this.#tabs.set(post.tab, tab)
     }
-    const count = tab.handlePost(post, this.#streams.get(post.stream))
+
+    const stream = this.#streams.get(post.stream)
+    if (stream !== undefined) stream.unansweredCount = 0
+    const count = tab.handlePost(post, stream)
     if (post.isLast) void this.#remove(post.tab)
     return count
   }
@@ -157,7 +171,10 @@ export class Tabs {
       if (now - tab.heardAt > this.#keepMs) void this.#remove(id)
       else tab.handleBeat(now)
     }
-    for (const [stream, { write }] of this.#streams) write(this.#beatFor(stream))
+    for (const [id, stream] of this.#streams) {
+      stream.write(this.#beatFor(id))
+      if (++stream.unansweredCount > UNANSWERED_BEATS_MAX) stream.handleUnused?.()
+    }
   }
 
   #beatFor(stream: string): EncodedEvent {
