@@ -1,6 +1,7 @@
 /** The plugin in a plain HTTP server. test/browser/vite.test.ts has a real Vite. */
 
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { runInNewContext } from 'node:vm'
@@ -75,6 +76,43 @@ t.test('the link is that of lyre dev in the project, or else that of lyre web', 
   t.equal(findLink(join(folder, 'used/page')).href, link)
   t.equal(findLink(join(folder, 'fresh')).href, 'http://127.0.0.1:5680/')
   t.throws(() => lyre({ server: 'localhost:5680' }), /the link that lyre web prints/)
+})
+
+t.test('the link is printed again when lyre dev is ready later than Vite', async (t) => {
+  const root = t.testdir({ 'lyre.jsonc': '', '.lyre': { 'dev-lyre': {} } })
+  const timers = t.capture(globalThis, 'setInterval', () => ({ unref() {} }))
+  const printed: string[] = []
+  const vite = {
+    config: { root },
+    middlewares: { use() {} },
+    resolvedUrls: { local: ['/'], network: [] },
+    printUrls: () => printed.push(...vite.resolvedUrls.local),
+  }
+  lyre().configureServer(vite)
+  vite.printUrls()
+
+  const [check] = timers()[0].args
+  check()
+  writeFileSync(join(root, '.lyre/dev-lyre/link'), `http://127.0.0.1:5701/#token=${TOKEN}`)
+  check()
+  t.same(printed, ['/', `/#token=${TOKEN}`])
+})
+
+t.test('a nested route finds its files under vite preview', async (t) => {
+  const root = t.testdir({ out: { 'index.html': '<img src="./a.png">' } })
+  const handlers = []
+  lyre().configurePreviewServer({
+    config: { root, build: { outDir: 'out' }, preview: {} },
+    middlewares: { use: (handle) => handlers.push(handle) },
+    printUrls() {},
+  })()
+
+  const visit = (originalUrl: string, url: string) =>
+    new Promise((end) => {
+      handlers.at(-1)({ originalUrl, url }, { writeHead: () => ({ end }) }, () => end('Vite'))
+    })
+  t.equal(await visit('/rooms/1?from=/a', '/index.html'), '<img src=".././a.png">')
+  t.equal(await visit('/help/', '/help/index.html'), 'Vite')
 })
 
 t.test('a page that imports an entry for Node.js is told the remedy', async (t) => {

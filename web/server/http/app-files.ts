@@ -10,6 +10,7 @@ import { Refusal } from '../http-error.ts'
 import { writeRangeHead } from '../range-requests.ts'
 import { toUtf8 } from './charsets.ts'
 import { headersOf, isHtml, isSource } from './page-files-and-headers.ts'
+import { rebase } from './rebase.ts'
 
 /** Where the pages of the user are. */
 export const APP_PATH = '/app/'
@@ -84,12 +85,6 @@ async function openIndex(app: string, route: string): Promise<OpenFile> {
   const name = await fileOf(app, '')
   const depth = route.slice(APP_PATH.length).split('/').length - 1
   return { name, depth, stats: await stat(name), handle: await open(name) }
-}
-
-/** Lets a page find its files from a nested route. The security policy forbids `<base>`. */
-function rebase(html: Uint8Array, depth = 0): Uint8Array | string {
-  if (depth === 0) return html
-  return String(html).replace(/\s(src|href)=["'](?![/#?"']|[\w+.-]+:)/g, `$&${'../'.repeat(depth)}`)
 }
 
 /** @returns `folder` if the path lacks its last slash. @throws if there is nothing to serve. */

@@ -9,11 +9,13 @@ import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
 import { UsageError } from '../../../src/errors.ts'
 import { forward } from './forward.ts'
 import { BASE_VARIABLE, HEAD_SCRIPT } from './head-script.ts'
+import { type PreviewConfig, serveNestedRoute } from './preview-routes.ts'
 import { findLink, parseLink } from './server-link.ts'
 
 /** Other paths stay with Vite, because a project may have a folder `lyre`. */
 const TAB_PATH = /^\/(lyre\/(events|post|goodbye|worker\.js)(\?.*)?)$/
 const NODE_ENTRY = /^lyre($|\/(?!(browser|services|package\.json)$))/
+const LINK_CHECK_MS = 1_000
 
 /** The options of lyre(). */
 export interface ViteOptions {
@@ -26,7 +28,8 @@ export interface ViteOptions {
 
 /** The parts of Vite's server that the plugin uses, so that Lyre does not depend on Vite. */
 interface ViteServer {
-  readonly config: { readonly root: string; readonly logger: { warn(text: string): void } }
+  readonly config: PreviewConfig & { readonly logger: { warn(text: string): void } }
+  readonly httpServer: { once(type: 'close', listener: () => void): unknown } | null
   readonly middlewares: {
     use(
       handle: (request: IncomingMessage, response: ServerResponse, next: () => void) => void,
@@ -58,7 +61,10 @@ export function lyre(options: ViteOptions = {}): { readonly name: string } {
     // At the end of the head it still runs before modules, and leaves the charset at the top.
     transformIndexHtml: () => [{ tag: 'script', children: HEAD_SCRIPT, injectTo: 'head' }],
     configureServer: configure,
-    configurePreviewServer: configure,
+    configurePreviewServer: (vite: ViteServer) => {
+      configure(vite)
+      return () => vite.middlewares.use(serveNestedRoute.bind(undefined, vite.config))
+    },
   }
   return plugin
 }
@@ -117,6 +123,9 @@ function forwardTabs(vite: ViteServer, currentLink: () => URL): void {
 /** The token stands only in the terminal, because everyone who reaches Vite can read the page. */
 function printUrlsWithToken(vite: ViteServer, currentLink: () => URL): void {
   const print = vite.printUrls.bind(vite)
+  let timer: ReturnType<typeof setInterval> | undefined
+  vite.httpServer?.once('close', () => clearInterval(timer))
+
   vite.printUrls = (): void => {
     const urls = vite.resolvedUrls ?? { local: [], network: [] }
     const { local, network } = urls
@@ -125,5 +134,11 @@ function printUrlsWithToken(vite: ViteServer, currentLink: () => URL): void {
     urls.network = network.map((url) => url + hash)
     print()
     Object.assign(urls, { local, network })
+
+    // The first `lyre dev` of a project may be ready later than Vite.
+    clearInterval(timer)
+    timer = setInterval(() => {
+      if (vite.resolvedUrls !== null && currentLink().hash !== hash) vite.printUrls()
+    }, LINK_CHECK_MS).unref()
   }
 }
