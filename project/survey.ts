@@ -21,6 +21,19 @@ export interface Survey {
   readonly app: string
   /** The files that run, relative to `app`. */
   readonly programs: readonly string[]
+  /** The arguments of each program. */
+  readonly args?: readonly string[]
+  /** Paths of `app` that no machine needs. */
+  readonly exclude?: readonly string[]
+}
+
+/** The sources of such a site are no programs, because the server of Next.js loads them. */
+const NEXT_SITE: Survey = {
+  compile: undefined,
+  app: '.',
+  programs: ['node_modules/next/dist/bin/next'],
+  args: ['start'],
+  exclude: ['.next/cache', '.next/dev'],
 }
 
 /**
@@ -28,6 +41,8 @@ export interface Survey {
  * @returns undefined if the folder has no code.
  */
 export function surveyProject(root: string, build = ''): Survey | undefined {
+  if (/\bnext build\b/.test(build)) return NEXT_SITE
+
   const options = readCompilerOptions(root, build)
   const outputs = [...OUTPUT_FOLDERS, options?.outDir]
   const all = sourcesIn(root, '.')

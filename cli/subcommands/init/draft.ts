@@ -17,14 +17,15 @@ export function draftProjectFile(name: string, build: string | undefined, survey
   const files = byProgramName(survey.programs)
   const programs = Array.from(
     files,
-    ([program, file]) => `    ${quote(program)}: { ${commandOf(file)}, "may": {} }`,
+    ([program, file]) => `    ${quote(program)}: { ${commandOf(file, survey.args)}, "may": {} }`,
   )
   const names = Array.from(files.keys(), (program) => quote(program)).join(', ')
   const buildLine = `\n  "build": ${quote(build)}, // runs before lyre dev, sim, install and deploy`
+  const excludeLine = survey.exclude ? `\n  "exclude": ${quote(survey.exclude)},` : ''
   return `{
   "$schema": "./node_modules/lyre/lyre.schema.json",
   "name": ${quote(name)},${build === undefined ? '' : buildLine}
-  "app": ${quote(survey.app)}, // the folder that is copied to the machines
+  "app": ${quote(survey.app)}, // the folder that is copied to the machines${excludeLine}
   "programs": {
     // lyre dev names each right that is missing, such as "may": { "set": ["temperature"] }
 ${programs.join(',\n')}
@@ -40,11 +41,12 @@ ${programs.join(',\n')}
 `
 }
 
-function commandOf(file: string): string {
+function commandOf(file: string, args: readonly string[] = []): string {
   const word = /[\s']/.test(file) ? `"${file}"` : file
+  const command = [word, ...args].join(' ')
   return file.endsWith('.py')
-    ? `"lyre": ${JSON.stringify(`pipe -- python3 ${word}`)}`
-    : `"run": ${JSON.stringify(word)}`
+    ? `"lyre": ${JSON.stringify(`pipe -- python3 ${command}`)}`
+    : `"run": ${JSON.stringify(command)}`
 }
 
 /** `door.js` and `door/index.js` are both named door, and the second of them door-2. */

@@ -124,6 +124,11 @@ for (const [kind, files, wanted] of [
     },
     [undefined, '', 'camera: pipe,--,python3,camera.py'],
   ],
+  [
+    'Next.js',
+    { 'package.json': { scripts: { build: 'next build' } }, 'app/door/route.ts': NODE },
+    ['npm run build', '', 'next: node_modules/next/dist/bin/next,start'],
+  ],
   ['Python', { 'camera.py': '' }, [undefined, '', 'camera: pipe,--,python3,camera.py']],
 ] as const) {
   t.test(`a project with ${kind} gets only a file that lists its programs`, async (t) => {
