@@ -6,20 +6,9 @@ import { type FailureCode, failureCodeOf } from '../../discovery/failure-codes.t
 import type { InterfaceChoice, SkipCode } from '../../discovery/interfaces.ts'
 import type { Evidence } from './evidence.ts'
 
-/** A peer with the reason why it is unreachable. */
-export interface CodedPeer extends PeerDiagnostics {
-  /** `handshake-lost`: the connection ended before both sides had agreed on the protocol. */
-  readonly unreachableCode: FailureCode | 'handshake-lost'
-}
-
-/** Evidence with all codes. */
-export interface CodedEvidence extends Evidence {
-  readonly peers: readonly CodedPeer[]
-}
-
 /** Adds the missing codes. */
-export function withCodes(evidence: Evidence): CodedEvidence {
-  const { interface: choice, beacon, peers } = evidence
+export function withCodes(evidence: Evidence): Evidence {
+  const { interface: choice, beacon } = evidence
   const failures = beacon?.failures.map((failure) => {
     return { ...failure, code: failure.code ?? failureCodeOf(failure.error) }
   })
@@ -27,7 +16,6 @@ export function withCodes(evidence: Evidence): CodedEvidence {
     ...evidence,
     interface: choice && choiceWithCodes(choice),
     beacon: beacon && { ...beacon, failures: failures ?? [] },
-    peers: peers.map((peer) => ({ unreachableCode: unreachableCodeOf(peer), ...peer })),
   }
 }
 
@@ -53,7 +41,10 @@ function skipCodeOf(reason: string): SkipCode {
   return reason === 'IPv6 is switched off' ? 'ipv6-off' : 'other-kind'
 }
 
-function unreachableCodeOf({ unreachable }: PeerDiagnostics): CodedPeer['unreachableCode'] {
+/** `handshake-lost`: the connection ended before both sides had agreed on the protocol. */
+export function unreachableCodeOf({
+  unreachable,
+}: PeerDiagnostics): FailureCode | 'handshake-lost' {
   return unreachable?.includes('handshake') ? 'handshake-lost' : failureCodeOf(unreachable)
 }
 

@@ -3,7 +3,8 @@
 import type { PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
 import type { Finding } from '../../reporting/finding.ts'
 import { isRefusalOfList } from '../../security/gate.ts'
-import { type CodedEvidence, type CodedPeer, isMalformed } from './derived-codes.ts'
+import { isMalformed, unreachableCodeOf } from './derived-codes.ts'
+import type { Evidence } from './evidence.ts'
 import { firewallRemedy } from './firewall.ts'
 import { reachOf } from './peer-locality.ts'
 import { countOf, fine, isThere, listOf, peerName } from './text-helpers.ts'
@@ -20,7 +21,7 @@ const ONLY_LOCAL: Finding = {
 }
 
 /** Findings about peers that are here, and about those that cannot be reached. */
-export function ofPeers(evidence: CodedEvidence): Finding[] {
+export function ofPeers(evidence: Evidence): Finding[] {
   const { peers, endpoint, counters = {} } = evidence
   const refusing = peers.filter(({ unreachable }) => isRefusalOfList(unreachable))
   const there = peers.filter(isThere)
@@ -29,7 +30,7 @@ export function ofPeers(evidence: CodedEvidence): Finding[] {
   )
   const oneWay = lost.filter(({ state }) => state === 'greeted')
   const unreachable = lost.filter(({ state }) => state !== 'greeted')
-  const full = lost.filter(({ unreachableCode }) => unreachableCode === 'files-exhausted')
+  const full = lost.filter((peer) => unreachableCodeOf(peer) === 'files-exhausted')
   const broken = Object.entries(counters).filter(([reason]) => isMalformed(reason))
   const found: Finding[] = []
   if (refusing.length > 0) found.push(ofRefusing(refusing))
@@ -64,10 +65,10 @@ export function ofPeers(evidence: CodedEvidence): Finding[] {
 }
 
 /** Whether a peer is unreachable because it crashed, not because of a firewall: its port is closed, or belongs to another peer now. */
-function hasEnded(peer: CodedPeer, there: readonly PeerDiagnostics[]): boolean {
+function hasEnded(peer: PeerDiagnostics, there: readonly PeerDiagnostics[]): boolean {
   const wasReached = peer.epoch > 0 && peer.name !== ''
   const isClosed =
-    wasReached && peer.unreachableCode === 'refused' && peer.beaconMsAgo >= BEACON_MS_MAX
+    wasReached && unreachableCodeOf(peer) === 'refused' && peer.beaconMsAgo >= BEACON_MS_MAX
   const isTaken = peer.unreachable === 'another peer is at its endpoint'
   return isClosed || (isTaken && there.some(({ endpoint }) => endpoint === peer.endpoint))
 }
@@ -118,9 +119,9 @@ function ofFiles(peers: readonly PeerDiagnostics[], thereCount: number): Finding
   }
 }
 
-function ofUnreachable(peers: readonly CodedPeer[]): Finding {
+function ofUnreachable(peers: readonly PeerDiagnostics[]): Finding {
   const reasons = peers.map((peer) => `${peerName(peer)} (${peer.unreachable})`)
-  const codes = peers.map(({ unreachableCode }) => unreachableCode)
+  const codes = peers.map(unreachableCodeOf)
   const isRefused = codes.includes('refused')
   const isOther = codes.includes('handshake-lost')
   const remedy = isRefused

@@ -2,7 +2,11 @@
 
 import t from 'tap'
 import { Simulation } from '../../../../../sim/index.ts'
-import { isMalformed, withCodes } from '../../../../../src/node/status/findings/derived-codes.ts'
+import {
+  isMalformed,
+  unreachableCodeOf,
+  withCodes,
+} from '../../../../../src/node/status/findings/derived-codes.ts'
 import type { Evidence } from '../../../../../src/node/status/findings/evidence.ts'
 import { findingsOf } from '../../../../../src/node/status/findings.ts'
 
@@ -56,10 +60,7 @@ t.test('missing codes are derived from the texts of older diagnostics', async (t
   t.notSame(older, evidence)
   t.same(withCodes(older), withCodes(evidence))
   t.same(findingsOf(older), findingsOf(evidence))
-  t.same(
-    withCodes(older).peers.map(({ unreachableCode }) => unreachableCode),
-    ['other', 'refused', 'handshake-lost'],
-  )
+  t.same(older.peers.map(unreachableCodeOf), ['other', 'refused', 'handshake-lost'])
 })
 
 t.test('counters of malformed messages are recognised', async (t) => {
