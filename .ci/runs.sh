@@ -10,7 +10,7 @@ change_run=(seeds check protocol test@20 contents heavy@26 budgets simulations@2
 
 # These have no version of their own: they name the versions that they need, or their result is the same on all.
 release_run=(check protocol budgets instructions contents seeds versions releases package windows systemd{,-install,-reinstall,-takeover})
-release_run+=({test,heavy,simulations,slow,docs,browser,interop,mqtt,network,fuzz}@{20,22,24,26})
+release_run+=({test,heavy,simulations,simulator,slow,docs,browser,interop,mqtt,network,fuzz}@{20,22,24,26})
 for file in .ci/stages/{scenarios,swarm}*.sh; do release_run+=("$(basename "$file" .sh)"); done
 release_run+=(bench)
 
@@ -43,14 +43,15 @@ choose_stages() {
 
 workloads=(book flap flashcrowd rolling sleepers roam soak hostile sealed logs questions)
 
-# slow_tests STAGE: prints the *.slow.test.ts that belong to `docs`, `simulations` or `slow`.
+# slow_tests STAGE: prints the *.slow.test.ts of `docs`, `simulations`, `simulator` or `slow`.
 slow_tests() {
   local file owner
   find test tools -name node_modules -prune -o -name '*.slow.test.ts' -print | sort | while read -r file; do
     case $file in
       test/repo/*) owner=docs ;;
       */memory.slow.* | */storage.slow.* | */sim/scenario.slow.* | */greenhouse.slow.*) owner=slow ;;
-      test/sim/* | test/src/* | test/cli/subcommands/sim/* | tools/fuzz/*) owner=simulations ;;
+      test/src/*) owner=simulations ;;
+      test/sim/* | test/cli/subcommands/sim/* | tools/fuzz/*) owner=simulator ;;
       *) owner=slow ;;
     esac
     if [ "$owner" = "$1" ]; then echo "$file"; fi

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# The slow tests that mostly compute: long simulations, and a fixed sample of each random scenario.
+# The slow tests of the node and the libraries, with a fixed sample of their random scenarios.
 
 on_newest plain 300 npm run pretest:slow
 mapfile -t chosen < <(slow_tests simulations)
