@@ -19,6 +19,24 @@ export class Defaults {
     return { key, value: result.value, writer: '', writtenAt: 0, isDefault: true }
   }
 
+  /** The value to store for the effect of the default. They differ if the validator transforms. */
+  inputOf(key: string, schema: unknown): unknown {
+    const output = this.entryOf(key)?.value
+    if (output === undefined) return undefined
+
+    return [output, Object(schema).default].find((input) => {
+      try {
+        const result = this.#validators.validate(key, JSON.parse(JSON.stringify(input)))
+        return (
+          result.failure === undefined && JSON.stringify(result.value) === JSON.stringify(output)
+        )
+      } catch {
+        // A description can only carry JSON.
+        return false
+      }
+    })
+  }
+
   /** The defaults of the keys that match a pattern, and are not among the stored entries. */
   missingFrom(stored: readonly MapEntry[], pattern: string): MapEntry[] {
     const keys = new Set([pattern, ...this.#validators.patterns])

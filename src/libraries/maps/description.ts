@@ -13,7 +13,7 @@ export function describeMap(
   if (validators === undefined) return
   const describe = (key: string): SettingDescription => {
     const schema = jsonSchemaOf(validators.declaredFor(key))
-    return { map, key, schema, default: defaults?.entryOf(key)?.value }
+    return { map, key, schema, default: defaults?.inputOf(key, schema) }
   }
   const describer = describerOf(scope.lyre)
   describer?.set(`map ${map}`, () => ({ settings: validators.patterns.map(describe) }))

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { z } from 'zod'
+import { watchDescriptions } from '../../../../src/libraries/services/index.ts'
 import { Building } from './building.ts'
 
 const keys = {
@@ -38,4 +39,24 @@ t.test('a watcher gets the default while a key is unset, invalid or deleted', as
 
 t.test('defaults without validators are refused', async (t) => {
   await t.rejects(new Building(t).open('room', { defaults: true }), /defaults needs/)
+})
+
+t.test('a default is described as the value that a user would store, or not at all', async (t) => {
+  const building = new Building(t)
+  const seconds = z.int().transform((count) => count * 1_000)
+  const keys = {
+    before: seconds.prefault(30),
+    after: seconds.default(30_000),
+    audio: z.object({ volume: z.int().default(5) }).prefault({}),
+  }
+  const room = await building.open('room', { keys, defaults: true })
+  const { lyre } = await building.open('desk')
+  const descriptions = watchDescriptions(lyre, () => {})
+  await building.until(lyre.synced())
+  const { settings } = descriptions.get(room.lyre.uuid)
+  t.strictSame(Object.fromEntries(settings.map((each) => [each.key, each.default])), {
+    before: 30,
+    after: undefined,
+    audio: { volume: 5 },
+  })
 })
