@@ -1,4 +1,4 @@
-/** How `lyre pipe` and the server of the page show stranded entries. */
+/** How `lyre pipe` and the server of the page read and change maps. */
 
 import t from 'tap'
 import { PipeMaps } from '../../cli/subcommands/pipe/maps.ts'
@@ -25,4 +25,22 @@ t.test('pipes and tabs get stranded entries apart from the others', async (t) =>
   t.match(await ask(pipe, 'mapWatch'), { stranded })
   t.match(await ask(tabs, 'mapStranded'), stranded)
   t.match(await ask(tabs, 'mapChanges'), { entries: none, status: { stranded: 1 } })
+})
+
+t.test('a late change from the page does not overwrite what its user has not seen', async (t) => {
+  const building = new Building(t)
+  const desk = await building.open('desk')
+  await desk.set('minutes', 77)
+  const tabs = new TabMaps(desk.lyre)
+  const change = (verb, replaces) =>
+    building.until(
+      tabs.run({ verb, fields: { [verb]: 'doors', key: 'minutes', value: 20, replaces } }),
+    )
+  const { entries } = await change('mapChanges', undefined)
+  await t.rejects(change('mapSet', 0), /changed in the meantime/)
+  await t.rejects(change('mapDelete', entries[0].writtenAt - 1), /changed in the meantime/)
+  t.equal(desk.map.get('minutes'), 77)
+
+  await change('mapSet', entries[0].writtenAt)
+  t.equal(desk.map.get('minutes'), 20)
 })

@@ -42,3 +42,15 @@ t.test('the values of one key are saved in order, and a double tap only once', a
   await changes.get('minutes').ended
   t.same(saved, [50, 55])
 })
+
+t.test('a refusal that comes after the user has left the form is reported', async (t) => {
+  const changes = new KeyChanges(() => {})
+  changes.start('pin', 1, async () => ({ kind: 'doubt', text: 'already seen' }))
+  await changes.get('pin').ended
+  changes.start('level', 'easy', async () => ({ kind: 'done', text: 'saved' }))
+  changes.start('minutes', 450, async () => ({ kind: 'doubt', text: 'too long' }))
+  const reports = []
+  changes.leave((...report) => reports.push(report))
+  await changes.get('minutes').ended
+  t.same(reports, [['minutes', 'too long']])
+})

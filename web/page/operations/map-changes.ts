@@ -39,6 +39,15 @@ export class KeyChanges {
     this.#onChange()
   }
 
+  /** Call this when the form goes away. It reports each open change that then does not succeed. */
+  leave(report: (key: string, text: string) => void): void {
+    for (const change of this.all.filter(({ outcome }) => outcome.kind === 'waiting')) {
+      void change.ended.then(() => {
+        if (change.outcome.kind !== 'done') report(change.key, change.outcome.text)
+      })
+    }
+  }
+
   /** Forgets all successes, and the result that the user has dealt with. Other failures stay. */
   dismiss(seen: KeyChange | undefined): void {
     this.all = this.all.filter(

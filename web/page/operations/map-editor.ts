@@ -1,13 +1,13 @@
 // The state of the form of a map, and what its buttons do.
 
-import { useState } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 import type { MapEntry } from '../../../src/libraries/maps/types.ts'
 import type { MapCopy } from '../../client/map-replica.ts'
 import { toBase64 } from '../../shared/json-encoding.ts'
 import type { KeysCheck, TypedValue } from '../../shared/maps.ts'
 import { type Edits, type Filled, fill, hasMistake } from '../fields/field-texts.ts'
 import type { Viewer } from '../page-state.ts'
-import { label } from '../text-formatting.ts'
+import { label, plain } from '../text-formatting.ts'
 import { type KeyChange, KeyChanges } from './map-changes.ts'
 import { doubtsOf, listNodes, type Outcome, objectionsOf, write } from './map-saving.ts'
 import type { DeclaredSettings } from './map-settings.ts'
@@ -62,6 +62,10 @@ export function useEditor(map: EditedMap): Editor {
   const [draft, setDraft] = useState(EMPTY)
   const [, redraw] = useState({})
   const [started] = useState(() => new KeyChanges(() => redraw({})))
+  useLayoutEffect(() => {
+    return () => started.leave((key, text) => alert(plain(`${settings.titleOf(key)}: ${text}`)))
+  }, [])
+
   const change = changeOf(map, draft)
   const last = change.key === '' ? started.all.at(-1) : started.get(change.key)
   const others = started.all.filter((each) => each !== last)
@@ -89,7 +93,11 @@ export function useEditor(map: EditedMap): Editor {
     const title = settings.titleOf(key)
     if (!confirm(`Delete ${label(title, 255)} on all nodes?`)) return
     started.start(key, 'delete', () =>
-      write(copy, { mapDelete: copy.name, key }, `${label(title)} is deleted`),
+      write(
+        copy,
+        { mapDelete: copy.name, key, replaces: seenVersion(copy, key) },
+        `${label(title)} is deleted`,
+      ),
     )
   }
   const take = (row: Row): void => {
@@ -118,6 +126,11 @@ function changeOf({ copy, stranded, settings }: EditedMap, draft: Draft): Change
   }
 }
 
+/** The server refuses a change if the key has another version by the time that it arrives. */
+function seenVersion(copy: MapCopy, key: string): number {
+  return copy.get(key)?.writtenAt ?? 0
+}
+
 /** Asks the holders first, and writes only if nothing is in doubt or the user has confirmed it. */
 async function saveChange(
   { viewer, copy, settings }: EditedMap,
@@ -127,6 +140,7 @@ async function saveChange(
 ): Promise<Outcome> {
   const word = filled === undefined ? draft.text : filled.word
   if (word === undefined) return { kind: 'failed', text: 'Nothing was changed.' }
+  const replaces = seenVersion(copy, key)
   const typed = await viewer.request<TypedValue>({ readValue: word, expires: draft.expires.trim() })
   // Bytes and an object with the field `base64` look the same as JSON, so the last value decides.
   const isObject = filled || Object.hasOwn(Object((draft.taken ?? previous)?.value), 'base64')
@@ -144,7 +158,7 @@ async function saveChange(
     return { kind: 'doubt', text: [...objections, ...doubts, 'Nothing was changed yet.'].join(' ') }
   }
 
-  const command = { mapSet: copy.name, ...entry, expiresMs: typed.expiresMs }
+  const command = { mapSet: copy.name, ...entry, expiresMs: typed.expiresMs, replaces }
   const verb = objections.length > 0 || isExplained ? 'stored' : 'saved'
   const { kind, text } = await write(copy, command, `${label(settings.titleOf(key))} is ${verb}`)
   onWritten()

@@ -65,6 +65,11 @@ export class ChangeLog {
     }
   }
 
+  /** The `writtenAt` that readers get for a key, or 0 if it has no value. */
+  versionOf(key: string): number {
+    return this.map.get(key) === undefined ? 0 : (this.#changes.get(key)?.writtenAt ?? 0)
+  }
+
   /** Ends the waits of all readers. */
   wake(): void {
     for (const wake of this.#waiters) wake()

@@ -7,6 +7,7 @@ import {
   type Command,
   DURATION,
   type Field,
+  field,
   NAME,
   objectOf,
   type Shape,
@@ -17,6 +18,7 @@ import {
   changeMap,
   failureToJson,
   fetchUnruled,
+  MAP_CHANGES,
   strandedOf,
   valueOfEntry,
   viewMap,
@@ -54,6 +56,20 @@ const ENTRIES: Field = (list, name) => {
 export const MAP_CHECK: Shape = {
   needed: { mapCheck: NAME, entries: ENTRIES },
   optional: { timeoutMs: DURATION, withKeys: BOOLEAN },
+}
+
+/** `replaces` is the `writtenAt` of the entry that the user saw, or 0 if there was none. */
+function withReplaces(shape: Shape): Shape {
+  return { ...shape, optional: { ...shape.optional, replaces: field('a number', Number.isFinite) } }
+}
+
+const { mapSet, mapDelete } = MAP_CHANGES
+
+/** The commands with which a tab changes a map. */
+export const TAB_MAP_CHANGES: Readonly<Record<string, Shape>> = {
+  ...MAP_CHANGES,
+  mapSet: withReplaces(mapSet!),
+  mapDelete: withReplaces(mapDelete!),
 }
 
 /** A map closes when no tab has used it for this long. */
@@ -99,6 +115,7 @@ export class TabMaps {
         if (withKeys) return await checkWrites(use.node, log.map, entries as MapEntry[])
         return await log.map.check(entries as MapEntry[], { timeoutMs: timeoutMs as number })
       }
+      checkUnchanged(log, command)
       if (command.verb !== 'mapChanges') return void (await changeMap(log.map, command))
       return await log.read(after as MapCursor | undefined, waits === true)
     } catch (error) {
@@ -164,4 +181,10 @@ export class TabMaps {
     this.#uses.delete(name)
     void (this.#uses.size === 0 ? this.close() : log?.map.close())
   }
+}
+
+/** A change that a slow link has held up must not overwrite a later one. */
+function checkUnchanged(log: ChangeLog, { fields: { key, replaces } }: Command): void {
+  if (replaces === undefined || replaces === log.versionOf(key as string)) return
+  throw new UsageError('the value has changed in the meantime. Check it, and try again.')
 }

@@ -11,11 +11,16 @@ import {
   TEXT,
   TRUE,
 } from '../../../json/command-schemas.ts'
-import { MAP_CHANGES } from '../../../json/maps.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
-import { MAP_CHECK, MAP_QUERY, STRANDED_QUERY, type TabMaps } from '../maps/tab-maps.ts'
+import {
+  MAP_CHECK,
+  MAP_QUERY,
+  STRANDED_QUERY,
+  TAB_MAP_CHANGES,
+  type TabMaps,
+} from '../maps/tab-maps.ts'
 import type { NodeDescriptions } from '../node-descriptions.ts'
 import { ReplyDiff } from '../reply-diff.ts'
 import { POINTS_QUERY } from '../view-models/view-query.ts'
@@ -64,7 +69,7 @@ export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
   dismiss: { needed: { dismiss: TEXT } },
   readValue: { needed: { readValue: TEXT, expires: TEXT } },
   mapCheck: MAP_CHECK,
-  ...MAP_CHANGES,
+  ...TAB_MAP_CHANGES,
 }
 
 /** The server's objects and settings that the commands of the Operate view need. */
