@@ -8,6 +8,7 @@ import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { ControlCalls } from '../../web/page/controls/control-calls.ts'
 import { isOverdue, START_MS, startDeadline } from '../../web/page/operations/start-deadline.ts'
 import { cardsOf } from '../../web/page/overview/cards.ts'
+import { RecentControls } from '../../web/page/overview/recent-controls.ts'
 import { OwnCaller, PageCalls } from '../../web/server/operations/page-calls.ts'
 import { LiveView } from '../../web/server/view-models/live-view.ts'
 import { TABLE_START } from '../../web/shared/values.ts'
@@ -41,7 +42,7 @@ function inputsOf({ controls }) {
 t.test('validators that name a method give controls, which outlast their node', async (t) => {
   const { simulation, host, ada, look } = await start(t)
   const keys = {
-    'lock/*': z.boolean().meta({ call }),
+    'lock/*': z.boolean().meta({ call, description: 'Holds the door' }),
     volume: z.number().positive().max(1).meta({ call }),
     count: z.int().min(0).max(9_999).meta({ call }),
     sound: z.enum(['rain']).meta({ call }),
@@ -61,6 +62,7 @@ t.test('validators that name a method give controls, which outlast their node', 
   })
   t.same(new Set(model.controls.map(({ node }) => node)), new Set([ada.uuid]))
   t.same(model.controls[0].target, { service: 'room', method: 'set' })
+  t.equal(model.controls.find(({ key }) => key === 'lock/1').description, 'Holds the door')
 
   await simulation.runUntil(ada.stop())
   t.same(Object.keys(inputsOf(await look())), ['lock/1', 'sign.text'])
@@ -193,4 +195,36 @@ t.test('no trouble changes the order of cards with controls', async (t) => {
       ['door', 'lamp', 'alarm'],
     )
   }
+})
+
+t.test('a refusal does not name the only argument of a control', async (t) => {
+  const [, failure] = await drag(['1'], new Error('arguments[0]: enter four digits'))
+  t.equal(failure, 'Failed: enter four digits')
+})
+
+t.test('the helper node of the page has no card, unlike a program of that name', async (t) => {
+  const nodes = [
+    { id: 'helper', name: 'page', kind: 'browser' },
+    { id: 'program', name: 'page', kind: 'program' },
+    { id: 'tab', name: 'phone', kind: 'browser' },
+  ]
+  const cards = cardsOf({ nodes }, { troubles: [], readings: new Map() })
+  t.same(
+    cards.map(({ node }) => node.id),
+    ['program', 'tab'],
+  )
+})
+
+t.test('a card keeps its key and its controls, disabled, while its program restarts', async (t) => {
+  const recent = new RecentControls()
+  const look = (now, id, declared) => {
+    const nodes = [{ id, name: 'door' }]
+    const controls = recent.update({ nodes, controls: declared, now })
+    return cardsOf({ nodes, controls }, { troubles: [], readings: new Map() })[0]
+  }
+  const before = look(0, 'first', [{ node: 'first', key: 'lock', target: {} }])
+  const after = look(1_000, 'second', [])
+  t.equal(after.key, before.key)
+  t.strictSame(after.controls, [{ node: 'second', key: 'lock', target: undefined }])
+  t.same(look(9_000, 'second', []).controls, [])
 })

@@ -28,6 +28,7 @@ export interface Control {
   /** The key of the row that has its state, if there is one. */
   readonly key: string
   readonly title: string
+  readonly description?: string | undefined
   readonly unit?: string | undefined
   readonly input: ControlInput
   /** `SERVICE.METHOD`. */

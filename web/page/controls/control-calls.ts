@@ -96,5 +96,6 @@ export class ControlCalls {
 function explain(error: Error & { code?: string; reason?: string }): string {
   const { name, code, message, reason = message } = error
   if (name === 'NetworkError' || code === 'exit' || code === 'cancelled') return UNANSWERED
-  return `Failed: ${reason}`
+  // A control has only one argument.
+  return `Failed: ${reason.replaceAll('arguments[0]: ', '')}`
 }

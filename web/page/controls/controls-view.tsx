@@ -4,6 +4,7 @@ import { render, type VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Control } from '../../shared/controls.ts'
 import { isOverdue, startDeadline, UNREACHABLE } from '../operations/start-deadline.ts'
+import { cardKeysOf } from '../overview/card-keys.ts'
 import type { Card } from '../overview/cards.ts'
 import type { Viewer } from '../page-state.ts'
 import { label, plain } from '../text-formatting.ts'
@@ -20,7 +21,7 @@ export interface ControlsProps {
 
 type ControlProps = ControlsProps & { readonly control: Control }
 
-/** By node and key. They outlive their cards, so that a look at another view loses no failure. */
+/** By card and key. They outlive their cards, so that a look at another view loses no failure. */
 const allCalls = new Map<string, Map<string, ControlCalls>>()
 
 /** Draws the controls, or removes them if `props` is undefined. */
@@ -32,16 +33,17 @@ export function draw(place: Element, props: ControlsProps | undefined): void {
 }
 
 function callsOf({ viewer, card, control }: ControlProps): ControlCalls {
-  const ofNode = allCalls.get(card.node.id) ?? new Map<string, ControlCalls>()
+  const ofNode = allCalls.get(card.key) ?? new Map<string, ControlCalls>()
   const known = ofNode.get(control.key)
   if (known !== undefined) return known
 
-  for (const id of allCalls.keys()) if (!viewer.table.nodes.has(id)) allCalls.delete(id)
+  const present = new Set(cardKeysOf(viewer.viewModel?.nodes ?? []).values())
+  for (const key of allCalls.keys()) if (!present.has(key)) allCalls.delete(key)
   const calls = new ControlCalls(
     (command) => viewer.request(command),
     () => viewer.change({}),
   )
-  allCalls.set(card.node.id, ofNode.set(control.key, calls))
+  allCalls.set(card.key, ofNode.set(control.key, calls))
   return calls
 }
 
@@ -73,6 +75,7 @@ function ControlRow(props: ControlProps): VNode {
           }
         />
       </fieldset>
+      {control.description && <small>{plain(control.description, 255)}</small>}
       <small class="progress">
         <span aria-live="polite">
           {obstacle ?? (isBusy && (isSlow ? 'No answer yet…' : 'Sending…'))}

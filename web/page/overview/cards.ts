@@ -7,6 +7,7 @@ import type { NodeStatus, ViewModel, ViewNode } from '../../shared/view-model.ts
 import { groupBy } from '../group-by.ts'
 import { rowsOf } from '../operations/operations-state.ts'
 import { inOrder } from '../text-formatting.ts'
+import { cardKeysOf } from './card-keys.ts'
 import type { Trouble } from './problems.ts'
 
 /** The most values on a card. The Values view shows the others. */
@@ -19,6 +20,8 @@ export interface Duty {
 }
 
 export interface Card {
+  /** Stays the same when the node restarts. */
+  readonly key: string
   readonly node: ViewNode
   readonly status: NodeStatus | undefined
   readonly troubles: readonly Trouble[]
@@ -53,6 +56,7 @@ export function cardsOf(viewModel: ViewModel, sources: Sources): Card[] {
   const controlsOf = groupBy(viewModel.controls ?? [], ({ node }) => node)
   const troubles = groupBy(sources.troubles, ({ node }) => node?.id ?? '')
   const statusOf = new Map(statuses.map((status) => [status.node, status]))
+  const keys = cardKeysOf(nodes)
   const cards = nodes
     .filter(({ condition, death }) => condition !== 'gone' || death)
     // The server acts for the page through nodes of this name, which are no devices.
@@ -61,6 +65,7 @@ export function cardsOf(viewModel: ViewModel, sources: Sources): Card[] {
       const controls = controlsOf.get(node.id) ?? []
       const rows = sources.readings.get(node.id) ?? []
       return {
+        key: keys.get(node.id)!,
         node,
         status: statusOf.get(node.id),
         troubles: troubles.get(node.id) ?? [],

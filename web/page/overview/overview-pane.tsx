@@ -9,6 +9,7 @@ import { cardsOf, READINGS_MAX, readingsByNode } from './cards.ts'
 import { NodeCard } from './node-card.tsx'
 import { TroubleList } from './problem-list.tsx'
 import { troublesOf } from './problems.ts'
+import { RecentControls } from './recent-controls.ts'
 
 /** More nodes than these get a search field. */
 const FEW_NODES = 12
@@ -24,7 +25,9 @@ export function OverviewPane(props: PaneProps): VNode {
   const readings = useMemo(() => readingsByNode(table.rows.values()), [table.shape])
   const troubles = troublesOf(viewModel, overview)
   const wanted = search.trim().toLowerCase()
-  const found = cardsOf(viewModel, { overview, troubles, readings }).filter(({ node }) =>
+  const [recent] = useState(() => new RecentControls())
+  const steady = { ...viewModel, controls: recent.update(viewModel) }
+  const found = cardsOf(steady, { overview, troubles, readings }).filter(({ node }) =>
     [node.name, node.device?.name, ...(node.device?.roles ?? [])].some((word) =>
       word?.toLowerCase().includes(wanted),
     ),
@@ -41,7 +44,7 @@ export function OverviewPane(props: PaneProps): VNode {
       )}
       <ul class="node-cards" aria-label="Cards">
         {cards.map((card) => (
-          <NodeCard key={card.node.id} {...props} card={card} />
+          <NodeCard key={card.key} {...props} card={card} />
         ))}
       </ul>
       {found.length === 0 && <p class="empty">No node has such a name.</p>}

@@ -14,6 +14,7 @@ export interface DeclaredControl {
   /** `SERVICE.METHOD`. */
   readonly call: string
   readonly title: string | undefined
+  readonly description?: string | undefined
   readonly unit: string | undefined
   readonly input: ControlInput
 }
@@ -21,7 +22,8 @@ export interface DeclaredControl {
 export function controlOfField(field: Field | undefined): DeclaredControl | undefined {
   if (field?.call === undefined) return undefined
   const input = inputOf(field)
-  return input && { call: field.call, title: field.title, unit: field.unit, input }
+  const { call, title, description, unit } = field
+  return input && { call, title, description, unit, input }
 }
 
 /** An invalid hint gives no control, as in Home Assistant. */
