@@ -1,7 +1,7 @@
 /** The latest entries of a feed on the dashboard, in virtual time. */
 
 import t from 'tap'
-import { openFeed } from '../../src/libraries/feeds/index.ts'
+import { findFeeds, openFeed } from '../../src/libraries/feeds/index.ts'
 import { tailOptions } from '../../src/libraries/feeds/options.ts'
 import { FeedTails } from '../../web/server/operations/feed-tails.ts'
 import { Building } from '../src/libraries/maps/building.ts'
@@ -37,4 +37,17 @@ t.test('the older entries of a log are not read', async (t) => {
     feed.read(({ value }) => values.push(value), { ...tailOptions(2), idleMs: 1 }),
   )
   t.strictSame(values, [3, 4])
+})
+
+t.test('a writer that has just stopped answering is named', async (t) => {
+  const building = new Building(t)
+  const host = building.node('host')
+  const room = await building.until(openFeed(building.node('room'), 'games'))
+  await building.until(room.append(1))
+  await building.until(host.start())
+  await building.until(findFeeds(host))
+  building.simulation.cutPower('room')
+
+  const { warnings } = await building.until(new FeedTails(host).get('games'))
+  t.match(warnings.join(), 'room did not answer')
 })

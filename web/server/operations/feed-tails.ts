@@ -2,8 +2,9 @@
 
 import { BROWSER_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
-import { type FeedEntry, openFeed } from '../../../src/libraries/feeds/index.ts'
+import { type FeedEntry, listFeeds, openFeed } from '../../../src/libraries/feeds/index.ts'
 import { tailOptions } from '../../../src/libraries/feeds/options.ts'
+import { listsOf } from '../../../src/libraries/kit.ts'
 import type { FeedTail, TailEntry } from '../../shared/feeds.ts'
 import { show } from './value-texts.ts'
 
@@ -56,11 +57,23 @@ export class FeedTails {
       })
       const options = { ...tailOptions(ENTRIES_MAX), idleMs: 1, orderWaitMs: 0 }
       await feed.read((entry) => insert(latest, entry), { ...options, signal: ending.signal })
+      const unheard = this.#unheardBy(node, name).join(', ')
+      if (unheard)
+        warnings.set('unheard', `entries may be missing, because ${unheard} did not answer`)
       return { entries: latest, warnings: [...warnings.values()] }
     } finally {
       cancelTimeout()
       await node.stop()
     }
+  }
+
+  /** The reader is a new node, so only the server knows of holders that have stopped answering. */
+  #unheardBy(reader: Lyre, feed: string): string[] {
+    return listsOf(this.#parent)
+      .peek(() => listFeeds(this.#parent))
+      .filter(({ name, roles }) => name === feed && roles.some((role) => role !== 'reader'))
+      .filter(({ peer }) => peer.uuid !== reader.uuid && reader.peer(peer.uuid) === undefined)
+      .map(({ peer }) => peer.name)
   }
 }
 
