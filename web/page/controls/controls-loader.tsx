@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
+import type { ViewModel } from '../../shared/view-model.ts'
 import { load, loadStyles } from '../lazy-scripts.ts'
 import type * as script from './controls-view.tsx'
 
@@ -18,6 +19,11 @@ async function loadView(): Promise<void> {
   } catch {
     setTimeout(loadView, RETRY_MS)
   }
+}
+
+/** Adds the controls of programs that are restarting. */
+export function withRecentControls(viewModel: ViewModel): ViewModel {
+  return view ? { ...viewModel, controls: view.recent.update(viewModel) } : viewModel
 }
 
 export function Controls(props: script.ControlsProps): VNode {

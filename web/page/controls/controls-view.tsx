@@ -10,6 +10,7 @@ import type { Viewer } from '../page-state.ts'
 import { label, plain } from '../text-formatting.ts'
 import { ControlCalls } from './control-calls.ts'
 import { Input } from './control-inputs.tsx'
+import { RecentControls } from './recent-controls.ts'
 
 /** After this time, the user is offered to cancel a call. */
 const PATIENCE_MS = 3_000
@@ -23,6 +24,8 @@ type ControlProps = ControlsProps & { readonly control: Control }
 
 /** By card and key. They outlive their cards, so that a look at another view loses no failure. */
 const allCalls = new Map<string, Map<string, ControlCalls>>()
+
+export const recent: RecentControls = new RecentControls()
 
 /** Draws the controls, or removes them if `props` is undefined. */
 export function draw(place: Element, props: ControlsProps | undefined): void {

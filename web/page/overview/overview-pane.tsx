@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
+import { withRecentControls } from '../controls/controls-loader.tsx'
 import { Search } from '../operations/list-components.tsx'
 import { useOperator } from '../operations/operations-state.ts'
 import type { PaneProps } from '../shared-components.tsx'
@@ -9,7 +10,6 @@ import { cardsOf, READINGS_MAX, readingsByNode } from './cards.ts'
 import { NodeCard } from './node-card.tsx'
 import { TroubleList } from './problem-list.tsx'
 import { troublesOf } from './problems.ts'
-import { RecentControls } from './recent-controls.ts'
 
 /** More nodes than these get a search field. */
 const FEW_NODES = 12
@@ -25,8 +25,7 @@ export function OverviewPane(props: PaneProps): VNode {
   const readings = useMemo(() => readingsByNode(table.rows.values()), [table.shape])
   const troubles = troublesOf(viewModel, overview)
   const wanted = search.trim().toLowerCase()
-  const [recent] = useState(() => new RecentControls())
-  const steady = { ...viewModel, controls: recent.update(viewModel) }
+  const steady = withRecentControls(viewModel)
   const found = cardsOf(steady, { overview, troubles, readings }).filter(({ node }) =>
     [node.name, node.device?.name, ...(node.device?.roles ?? [])].some((word) =>
       word?.toLowerCase().includes(wanted),

@@ -3,7 +3,7 @@
 import type { Control } from '../../shared/controls.ts'
 import type { ViewModel } from '../../shared/view-model.ts'
 import { groupBy } from '../group-by.ts'
-import { cardKeysOf } from './card-keys.ts'
+import { cardKeysOf } from '../overview/card-keys.ts'
 
 /** How long a restarted program has to declare its controls again. */
 const GRACE_MS = 5_000
