@@ -11,21 +11,23 @@ export let serve = tab.serve
 export let use = tab.use
 export let findServers = needsNode
 export let servers = needsNode
+export let watchDescriptions = needsNode
 export let watchServers = needsNode
 
 type NodeServices = typeof tab &
-  Record<'findServers' | 'servers' | 'watchServers', typeof needsNode>
+  Record<'findServers' | 'servers' | 'watchDescriptions' | 'watchServers', typeof needsNode>
 
 /**
  * People also bundle programs for Node.js with the settings for browsers, as in Vite's library
  * mode. Unlike a page, such a bundle has the entry 'lyre', which calls this.
  */
 export function switchToNode(node: NodeServices): void {
-  ;({ all, CallError, callContext, serve, use, findServers, servers, watchServers } = node)
+  ;({ all, CallError, callContext, serve, use } = node)
+  ;({ findServers, servers, watchDescriptions, watchServers } = node)
 }
 
 function needsNode(): never {
   throw new tab.UsageError(
-    'servers(), findServers() and watchServers() need Node.js: call all() in a tab',
+    'servers(), findServers(), watchServers() and watchDescriptions() need Node.js: call all() in a tab',
   )
 }
