@@ -62,7 +62,7 @@ t.test('a machine announces the content of its version, whatever its dates', asy
   t.not(again.id, first.id)
   t.equal(again.content, first.content)
 
-  await site.nodes.b.stop()
+  await site.simulation.runUntil(site.nodes.b.stop())
   await site.on('b', options)
   t.equal(await announced(), first.content, 'also after a restart')
 })
