@@ -30,7 +30,7 @@ function write(path, text) {
 /** The pages link to these files as they do in a checkout. Each becomes a page that shows it. */
 const listings = [
   'LICENSE',
-  ...filesIn('examples', /\.(ts|html|json)$/),
+  ...filesIn('examples', /\.(ts|html|jsonc?)$/),
   ...filesIn('docs/monitoring', /\.(json|yml)$/),
 ]
 const pages = [
