@@ -14,6 +14,7 @@ import { LiveView } from '../../web/server/view-models/live-view.ts'
 import { TABLE_START } from '../../web/shared/values.ts'
 import { simulatedDevices } from '../support/devices.ts'
 import { startNodes } from '../support/simulation.ts'
+import { catchWarnings } from '../support/warnings.ts'
 
 const call = 'room.set'
 const ROOM = defineService('room')
@@ -162,6 +163,8 @@ t.test('a tap starts in time or never, and may then run for long', async (t) => 
 })
 
 t.test('without an answer, the page drops a waiting tap and notices a silent server', async (t) => {
+  // Node.js 20 and 22 warn that these timers are experimental.
+  catchWarnings(t)
   mock.timers.enable({ apis: ['setTimeout', 'Date'] })
   const viewer = { clockOffsetMs: 0, viewModel: { now: 0 } }
   const startBy = startDeadline(viewer)
