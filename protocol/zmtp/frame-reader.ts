@@ -3,6 +3,8 @@
 
 import { NO_BYTES } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
+import { OWNED_BYTES_MIN } from '../base/frame-ownership.ts'
+import { CAN_FREE } from '../base/free-buffer.ts'
 import type { MemoryBudget } from './memory-budget.ts'
 
 // The bits of a frame's first byte. Other bits are ignored, as by libzmq (zmtp.md 3.1).
@@ -28,9 +30,10 @@ const WINDOW_BYTES_MIN = 4_096
 const WINDOW_BYTES_MAX = 131_072
 /**
  * After a frame of this size, the read window shrinks, so that the next frame is read directly into its own buffer without a copy. That
- * costs one more read, so the threshold is lower for a program that would copy a view anyway.
+ * costs one more read, so the threshold is lower for a program that would copy a view anyway,
+ * or that can free the buffer.
  */
-const LARGE_BYTES = WINDOW_BYTES_MAX
+const LARGE_BYTES = CAN_FREE ? OWNED_BYTES_MIN : WINDOW_BYTES_MAX
 const LARGE_COPIED_BYTES = 32_768
 /** After a read of at most this size, the link counts as quiet and frees its buffer. */
 const QUIET_BYTES_MAX = 512

@@ -3,6 +3,7 @@
 // Spec: zmtp.md 8.
 
 import { NO_BYTES } from '../base/bytes.ts'
+import { confirmFrame, hasOwnedFrames } from '../base/frame-ownership.ts'
 import {
   COMMAND,
   LONG,
@@ -71,6 +72,7 @@ export class KeptFrames {
       const { length } = parts[first] as Uint8Array
       if (this.#from + length > position) break
       this.#from += length
+      if (hasOwnedFrames) confirmFrame(parts[first] as Uint8Array)
       parts[first] = NO_BYTES
     }
     if (first === parts.length || first >= GAPS_MAX) {

@@ -1,6 +1,7 @@
 // Checks the content of messages and turns it into frames.
 
 import { utf8 } from '../../protocol/base/bytes.ts'
+import { isFreed } from '../../protocol/base/free-buffer.ts'
 import { type Frames, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { UsageError } from '../errors.ts'
 
@@ -17,12 +18,15 @@ export interface ContentLimits {
 const HEADER_BYTES_MAX = 7 + TEXT_BYTES_MAX
 
 const NO_CONTENT = 'content has to be a string, a Uint8Array, or an array of these'
+const FREED = 'this content was freed or transferred: send it before you call freeContent()'
 
 /** @throws UsageError if the content has a wrong type or exceeds a limit. */
 export function framesOf(content: Content, limits: ContentLimits): Frames {
   // The most common case.
-  if (content instanceof Uint8Array && content.length <= limits.messageBytesMax - HEADER_BYTES_MAX)
-    return [content]
+  if (content instanceof Uint8Array) {
+    const { length } = content
+    if (length > 0 && length <= limits.messageBytesMax - HEADER_BYTES_MAX) return [content]
+  }
   const parts = typeof content === 'string' || ArrayBuffer.isView(content) ? [content] : content
   if (!Array.isArray(parts)) throw new UsageError(NO_CONTENT)
   const { messageBytesMax, messageFramesMax } = limits
@@ -35,6 +39,7 @@ export function framesOf(content: Content, limits: ContentLimits): Frames {
   const frames = parts.map((part: unknown) => {
     const frame = typeof part === 'string' ? utf8(part) : uint8Array(part)
     if (frame === undefined) throw new UsageError(NO_CONTENT)
+    if (frame.length === 0 && isFreed(frame)) throw new UsageError(FREED)
     bytes += frame.length
     return frame
   })

@@ -181,6 +181,7 @@ export class NodeAssembly
     const limits = { messageBytesMax, messageFramesMax: messageFramesMax - 1 }
     this.channels = new Channels({
       uuid: this.uuid,
+      handOver: (content, receiverCount) => this.events.handOver(content, receiverCount),
       frames: (content) => framesOf(content, limits),
       whisper: (uuid, frames, signal) => this.commands.whisper(uuid, frames, signal),
       shout: (group, frames) => this.commands.shout(group, frames),

@@ -1,4 +1,5 @@
 import { type Uuid, utf8 } from '../../protocol/base/bytes.ts'
+import { hasOwnedFrames, holdFrames, shareFrame } from '../../protocol/base/frame-ownership.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
 import { type Frames, fits, HELLO_BYTES_MAX, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { UsageError } from '../errors.ts'
@@ -60,6 +61,7 @@ export class Commands {
 
   whisper(uuid: Uuid, content: Frames, signal?: Withdrawal): number {
     const count = this.#harmony.whisper(uuid, content, this.#driver.commandTime(), signal)
+    if (hasOwnedFrames) this.#hold(content, count)
     this.#hooks?.handleAction({ type: 'whisper', uuid, content, count })
     if (!this.#harmony.idle) this.#driver.run()
     return count
@@ -67,9 +69,16 @@ export class Commands {
 
   shout(group: string, content: Frames): number {
     const count = this.#harmony.shout(group, content, this.#driver.commandTime())
+    if (hasOwnedFrames) this.#hold(content, count)
     this.#hooks?.handleAction({ type: 'shout', group, content, count })
     if (!this.#harmony.idle) this.#driver.run()
     return count
+  }
+
+  /** Protects sent content from freeContent(). A simulation or a capture may keep it for ever. */
+  #hold(content: Frames, count: number): void {
+    if (this.#hooks === undefined && this.#settings.wire === undefined) holdFrames(content, count)
+    else content.forEach(shareFrame)
   }
 
   dial(uuid: Uuid, endpoint: string): void {

@@ -1,6 +1,8 @@
 // Routes the events of a node: first to its features, then to the streams and handlers of the program.
 
+import { OWNED_BYTES_MIN, ownFrame } from '../../protocol/base/frame-ownership.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
+import type { Frames } from '../../protocol/zre/zre.ts'
 import type { Waiters } from '../base/waiters.ts'
 import type { Host } from '../host/host.ts'
 import type { Channels } from './channels/channels.ts'
@@ -9,6 +11,7 @@ import type { Rights } from './devices/rights.ts'
 import type { Driver } from './driver.ts'
 import type { PublicNode } from './public-node.ts'
 import { EventStream, type HandlerEvent, type LyreEvent } from './reporting/events.ts'
+import type { LibraryListeners } from './reporting/library-listeners.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
 import type { Settings } from './settings.ts'
 import type { Siblings } from './sibling-nodes.ts'
@@ -25,6 +28,7 @@ interface DispatchingNode {
   readonly hooks: SimulationHooks | undefined
   readonly waiters: Waiters
   readonly driver: Driver
+  readonly listeners: LibraryListeners
   readonly rights: Rights
   readonly quietPeers: QuietPeers
   readonly statusReporter: StatusReporter
@@ -95,7 +99,27 @@ export class Dispatcher {
       this.#node.waiters.settle()
       return
     }
+    if (event.type === 'whisper' || event.type === 'shout') {
+      // The sizes are checked here, to save small messages a call.
+      const { type, content } = event
+      for (let index = 0; index < content.length; index++) {
+        if ((content[index] as Uint8Array).length < OWNED_BYTES_MIN) continue
+        this.handOver(content, this.#receiverCount(type))
+        break
+      }
+    }
     this.emit(event)
+  }
+
+  /** Lets the receiver of a message free it, unless anything else gets the same frames. */
+  handOver(content: Frames, receiverCount: number): void {
+    const { hooks, settings } = this.#node
+    if (receiverCount !== 1 || hooks !== undefined || settings.wire !== undefined) return
+    content.forEach(ownFrame)
+  }
+
+  #receiverCount(type: 'whisper' | 'shout'): number {
+    return this.#lyre.listenerCount(type) + this.#node.listeners.countOf(type) + this.#streams.size
   }
 
   /** Whether to hide an event from the program: a join or leave of a channel's group, or a shout whose sender lacks the right. */

@@ -1,5 +1,7 @@
 // Turns what programs send into frames, and frames into what programs receive.
 
+import { hasOwnedFrames, shareFrame } from '../../../protocol/base/frame-ownership.ts'
+import { isFreed } from '../../../protocol/base/free-buffer.ts'
 import type { Frames } from '../../../protocol/sockets/pipe.ts'
 import { IDENTITY_BYTES_MAX } from '../../../protocol/zmtp/mechanism.ts'
 
@@ -33,7 +35,13 @@ export function framesOf(message: unknown): Frames {
 }
 
 export function frameOf(part: unknown): Uint8Array {
-  if (part instanceof Uint8Array) return part
+  const frame = part instanceof Uint8Array ? part : bytesOf(part)
+  if (hasOwnedFrames) shareFrame(frame)
+  if (frame.length === 0 && isFreed(frame)) throw new TypeError('Message was freed or transferred')
+  return frame
+}
+
+function bytesOf(part: unknown): Uint8Array {
   if (typeof part === 'string') return Buffer.from(part)
   if (part === null) return EMPTY
   if (ArrayBuffer.isView(part)) return new Uint8Array(part.buffer, part.byteOffset, part.byteLength)

@@ -2,6 +2,7 @@
 // Spec: channels.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { CAN_FREE } from '../../../protocol/base/free-buffer.ts'
 import { ChannelBook, type ChannelEvent } from '../../../protocol/channels/channel-table.ts'
 import {
   channelOfGroup,
@@ -27,6 +28,8 @@ export interface ChannelsNode {
   leave(group: string): void
   peer(uuid: Uuid): Peer | undefined
   members(group: string): Peer[]
+  /** Lets the only receiver of a message free it. */
+  handOver(content: Frames, receiverCount: number): void
   /** Reports an error that a handler threw. */
   surface(error: unknown): void
 }
@@ -182,6 +185,7 @@ export class Channels {
     const channel = this.#channels.get(name)
     const peer = this.#peer?.uuid === uuid ? this.#peer : this.#node.peer(uuid)
     if (channel === undefined || peer === undefined) return
+    if (CAN_FREE && type === 'message') this.#node.handOver(content, channel.listenerCount(type))
     try {
       if (type === 'message') channel.emit(type, { peer, content })
       else channel.emit(type, { peer })

@@ -36,6 +36,10 @@ export class LibraryListeners {
     return [...this.#byType.values()].flat().length
   }
 
+  countOf(type: unknown): number {
+    return this.#byType.get(type)?.length ?? 0
+  }
+
   /** @returns a function that removes the listener. */
   add(type: unknown, listener: Listener): () => void {
     const entry = { listener }
