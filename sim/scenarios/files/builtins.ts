@@ -7,7 +7,7 @@ import url from 'node:url'
 import util from 'node:util'
 import { readVariable } from '../../../src/node/flag-options.ts'
 import { outside } from '../execution-context.ts'
-import { dnsSettingsOf } from './dns.ts'
+import { dnsSettingsOf, lookupOf, promisedLookupOf } from './dns.ts'
 import { idleServersOf } from './http-server.ts'
 import { type Machine, refusing, refusingMembers, withMembers } from './process-interface.ts'
 import { USER } from './process-object.ts'
@@ -95,10 +95,11 @@ function membersOf(name: string, machine: Machine, parts: BuiltinParts): object 
     case 'node:dns':
       return {
         ...dnsSettingsOf(machine),
+        lookup: lookupOf(machine),
         promises: parts.process.getBuiltinModule('node:dns/promises'),
       }
     case 'node:dns/promises':
-      return dnsSettingsOf(machine)
+      return { ...dnsSettingsOf(machine), lookup: promisedLookupOf(machine) }
     case 'node:http':
       return { WebSocket: refusing(machine, 'WebSocket') }
     case 'node:url':

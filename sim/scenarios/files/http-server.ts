@@ -2,6 +2,7 @@
 
 import type { RequestListener, Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { isLocalhost } from './dns.ts'
 
 /** A listener, with or without options before it. */
 type ServerArguments = [listener?: RequestListener]
@@ -51,7 +52,8 @@ export function idleServersOf(real: typeof import('node:http')): object {
 function addressOf([first, second]: readonly unknown[]): AddressInfo | string {
   if (typeof first === 'string' && Number.isNaN(Number(first))) return first
   const given = typeof first === 'object' ? Object(first) : { port: first, host: second }
-  const address: string = typeof given.host === 'string' ? given.host : '::'
+  const host: string = typeof given.host === 'string' ? given.host : '::'
+  const address = isLocalhost(host) ? '127.0.0.1' : host
   const family = address.includes(':') ? 'IPv6' : 'IPv4'
   return given.path ?? { address, family, port: Number(given.port) || ANY_PORT }
 }

@@ -7,7 +7,7 @@ import { playFile, printedBy, writeProject } from './without-node.ts'
 const IDLE = 'setInterval(() => {}, 1_000)'
 
 t.test('dns.promises is refused before it looks up a name', async (t) => {
-  const main = `import dns from 'node:dns'; await dns.promises.lookup('localhost')`
+  const main = `import dns from 'node:dns'; await dns.promises.lookup('cloud.example')`
   await t.rejects(playFile(writeProject(t, main)), /it uses lookup\(\) of node:dns\/promises at/)
 })
 
@@ -66,3 +66,13 @@ for (const exit of ['process.exit(75)', 'process.exitCode = 75']) {
     t.match((await playFile(file, { restartOn: [1] })).failure.text, 'restartOn: [75]')
   })
 }
+
+t.test('a server can look up localhost, and listen there', async (t) => {
+  const main = `import dns from 'dns'; import http from 'http'; import { promisify } from 'util'
+    dns.lookup('localhost', console.log)
+    dns.lookup('localhost', { all: true }, (_, all) => console.log(all.length))
+    console.log((await dns.promises.lookup('localhost', 6)).address)
+    console.log((await promisify(dns.lookup)('localhost')).family)
+    console.log(http.createServer().listen(80, 'localhost').address().address)`
+  t.same(await printedBy(t, main), ['null 127.0.0.1 4', '1', '::1', '4', '127.0.0.1'])
+})
