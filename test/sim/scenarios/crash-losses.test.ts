@@ -83,3 +83,17 @@ t.test('a story does not blame a call that the program waited for', async (t) =>
   })
   t.equal(lines.filter((line) => /lock\.open\(\) at \S+ had not finished$/.test(line)).length, 3)
 })
+
+t.test("a story names the program's files in the state folder, but not Lyre's", async (t) => {
+  const main = async ({ lyre, disk }) => {
+    await lyre.start()
+    const feed = await openFeed(lyre, 'sales')
+    void feed.read(() => {})
+    setInterval(() => feed.append('sale'), 333)
+    setInterval(() => disk.appendFile('state/notes', 'x'), 333)
+  }
+  const lines = []
+  for (let seed = 1; seed <= 5; seed++) lines.push(...(await storyAfter('power', main, seed)))
+  const lost = lines.filter((line) => line.includes('not synced'))
+  t.same([...new Set(lost.map((line) => line.trim().split(' ')[0]))], ['/state/notes'])
+})
