@@ -3,7 +3,9 @@
 import { Worker } from 'node:worker_threads'
 import { isOptionWarning } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
+import { isDebugged, shareDebugging } from '../scenarios/debugger.ts'
 import { BuildNeeded } from '../scenarios/project/lookup.ts'
+import { LocalWorker } from './local-worker.ts'
 import { messageWithPlace, placeIn } from './stack-locations.ts'
 import {
   type AnyProgress,
@@ -30,6 +32,8 @@ export interface ThreadOptions extends Pick<Setup, 'scenario' | 'compiler' | 'pr
   /** The file that calls playTasks(). */
   readonly entry: string
   readonly heapMib: number
+  /** Whether to play in the main thread, for a debugger. */
+  readonly isLocal?: boolean
   /** The processor time that one callback of a scenario may take. Default: ten seconds, and more on a slow machine. */
   readonly hangMs: number | undefined
 }
@@ -70,7 +74,7 @@ export class RunThread {
   /** Resolves when the thread can play. @throws ScenarioRefused, ThreadEnded */
   readonly loaded: Promise<unknown>
   readonly #shared = new Int32Array(new SharedArrayBuffer(4 * Object.keys(SHARED).length))
-  readonly #worker: Worker
+  readonly #worker: Worker | LocalWorker
   readonly #options: ThreadOptions
   readonly #createdAt = performance.now()
   #hangMs: number | undefined
@@ -80,28 +84,12 @@ export class RunThread {
   #ended: Error | undefined
 
   constructor(options: ThreadOptions) {
-    const { entry, scenario, compiler, project, built, heapMib } = options
+    const { scenario, compiler, project, built } = options
     this.#options = options
-    // Mute a scenario's thread. What the file prints on import would appear once per thread, and between lines of JSON output.
-    const isMuted = scenario !== undefined
-    this.#worker = new Worker(entry, {
-      workerData: {
-        lyre: 'sim',
-        shared: this.#shared,
-        scenario,
-        compiler,
-        project,
-        built,
-      } satisfies Setup,
-      resourceLimits: { maxOldGenerationSizeMb: heapMib, maxYoungGenerationSizeMb: YOUNG_MIB },
-      stdout: isMuted,
-      stderr: isMuted,
-    })
-    if (isMuted) {
-      this.#worker.stdout.resume()
-      this.#worker.stderr.setEncoding('utf8').on('data', passOnOptionWarnings)
-    }
-    this.#worker
+    const setup: Setup = { lyre: 'sim', shared: this.#shared, scenario, compiler, project, built }
+    this.#worker = options.isLocal ? new LocalWorker(setup) : startWorker(setup, options)
+    const events: NodeJS.EventEmitter = this.#worker
+    events
       .on('message', (message: ThreadMessage) => this.#receive(message))
       .on('error', (error) => void this.end(this.#reasonOf(error)))
       .on('exit', () => void this.end('it awaits a promise that nothing settles'))
@@ -121,12 +109,15 @@ export class RunThread {
   async play(job: Job, untilMs: number, listener: Audience): Promise<AnyVerdict> {
     if (this.#ended !== undefined) throw this.#ended
     this.#listener = listener
-    this.#worker.postMessage({ job, untilMs, streams: Object.keys(listener.streams ?? {}) })
+    const streams = Object.keys(listener.streams ?? {}) as Stream[]
+    this.#worker.postMessage({ job, untilMs, streams })
     return (await this.#begin()) as AnyVerdict
   }
 
   /** Passes the time since the last call to the watchdog, and ends the thread if it hangs. */
   async watch(wallMs: number, cpuMs: number): Promise<void> {
+    // A thread that waits at a breakpoint looks like one that hangs.
+    if (this.#worker instanceof LocalWorker || isDebugged()) return
     const [turns, seconds] = [SHARED.turns, SHARED.seconds].map((index) =>
       Atomics.load(this.#shared, index),
     ) as [number, number]
@@ -200,6 +191,24 @@ export class RunThread {
     if (code === 'ERR_WORKER_OUT_OF_MEMORY') return 'it ran out of memory'
     return this.#options.scenario === undefined ? stack : `it threw ${messageWithPlace(stack)}`
   }
+}
+
+function startWorker(setup: Setup, { entry, heapMib }: ThreadOptions): Worker {
+  shareDebugging()
+  // Mute a scenario's thread. What the file prints on import would appear once per thread, and
+  // between lines of JSON output.
+  const isMuted = setup.scenario !== undefined
+  const worker = new Worker(entry, {
+    workerData: setup,
+    resourceLimits: { maxOldGenerationSizeMb: heapMib, maxYoungGenerationSizeMb: YOUNG_MIB },
+    stdout: isMuted,
+    stderr: isMuted,
+  })
+  if (isMuted) {
+    worker.stdout.resume()
+    worker.stderr.setEncoding('utf8').on('data', passOnOptionWarnings)
+  }
+  return worker
 }
 
 /** The warnings already shown, because all threads print the same ones. */

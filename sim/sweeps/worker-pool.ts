@@ -5,6 +5,7 @@ import { availableParallelism, totalmem } from 'node:os'
 import { dirname, join } from 'node:path'
 import { getHeapStatistics } from 'node:v8'
 import { UsageError } from '../../src/errors.ts'
+import { isDebugged } from '../scenarios/debugger.ts'
 import { projectFileNear } from '../scenarios/project/lookup.ts'
 import { type Compiler, compilersFor, resolveFrom } from './scenario-loader.ts'
 import { WATCH_GAP_MS } from './watchdog.ts'
@@ -24,6 +25,8 @@ export interface PoolOptions {
   readonly count: number
   /** The processor time that one callback of a scenario may take. */
   readonly hangMs?: number | undefined
+  /** Whether a debugged scenario may use the main thread, whose globals it replaces. */
+  readonly mayPlayHere?: boolean
   /** Ends all threads at once. */
   readonly signal?: AbortSignal | undefined
 }
@@ -54,6 +57,8 @@ export class WorkerPool {
   #compilers: readonly (Compiler | undefined)[]
   #watched = { at: performance.now(), usage: process.cpuUsage() }
   #isEnded = false
+  /** Whether open() uses the main thread. That works once, because it cannot unload modules. */
+  #isNextLocal: boolean
 
   /** @throws UsageError if there is no such scenario. */
   constructor(options: PoolOptions) {
@@ -63,6 +68,8 @@ export class WorkerPool {
     const entry = (this.#scenario && entryNear(this.#scenario)) ?? options.entry
     if (entry === undefined) throw new UsageError(`${scenario}: its project has no package lyre`)
     this.#entry = entry
+    const mayPlayHere = options.mayPlayHere === true && scenario !== undefined
+    this.#isNextLocal = mayPlayHere && isDebugged() && isOfSameLyre(entry, options.entry)
     this.#compilers = this.#scenario === undefined ? [undefined] : compilersFor(this.#scenario)
     const memoryMib = (totalmem() / MIB) * MEMORY_SHARE
     const shareMib = Math.max(getHeapStatistics().heap_size_limit / MIB, memoryMib) / count
@@ -91,12 +98,20 @@ export class WorkerPool {
     if (this.#isEnded) throw new ThreadEnded('it was interrupted')
     const compilers = this.#compilers
     const project = this.#options.project && realpathSync(this.#options.project)
+
+    const isLocal = this.#isNextLocal
+    this.#isNextLocal = false
+    // Build first, because a later build would need a new thread.
+    const unbuilt = isLocal ? (project ?? projectFileNear(this.#scenario as string)) : undefined
+    if (unbuilt !== undefined) await this.build(unbuilt)
+
     const built = this.#options.build && [...this.#built]
     const thread = new RunThread({
       entry: this.#entry,
       scenario: this.#scenario,
       project,
       built,
+      isLocal,
       compiler: compilers[0],
       heapMib: this.#heapMib,
       hangMs: this.#options.hangMs,
@@ -165,6 +180,10 @@ export class WorkerPool {
       else void thread.watch(at - before.at, cpuMs / busy.length)
     }
   }
+}
+
+function isOfSameLyre(entry: string, command: string | undefined): boolean {
+  return command !== undefined && (entry === command || entry === entryNear(realpathSync(command)))
 }
 
 function pathOf(scenario: string): string {

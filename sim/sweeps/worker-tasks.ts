@@ -1,7 +1,7 @@
 // Plays runs in a thread, one after the other. A run keeps its thread busy, while the main thread shows the progress, writes lines
 // and reacts to Ctrl-C.
 
-import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
+import { isMainThread, parentPort, workerData } from 'node:worker_threads'
 import type { Moment } from '../../src/node/status/simulation-timeline.ts'
 import type { WireEvent } from '../../src/node/status/wire-reporter.ts'
 import { type Plan, run } from '../runs/run.ts'
@@ -31,8 +31,14 @@ const LINES_WAITING_MAX = 4
 /** Takes the place of a scenario if the user has given only a project file. */
 const PROJECT_ALONE: Scenario = { define: ({ project }) => project(), options: { time: 'random' } }
 
-const port = parentPort as MessagePort
-const setup = workerData as Setup
+/** The connection to the `RunThread`. */
+interface Port {
+  on(event: 'message', listener: (task: Task) => void): unknown
+  postMessage(message: ThreadMessage): void
+}
+
+let port = parentPort as Port
+let setup = workerData as Setup
 /** The real clock, also after a scenario has replaced it. */
 const now = performance.now.bind(performance)
 
@@ -61,6 +67,13 @@ export async function playTasks(formatWire?: (event: WireEvent) => string): Prom
     }
   })
   send({ type: 'loaded' })
+}
+
+/** Like playTasks(), but in the main thread. Call it only once. */
+export function playTasksHere(localPort: Port, localSetup: Setup): Promise<void> {
+  port = localPort
+  setup = localSetup
+  return playTasks()
 }
 
 /** @returns null if the file has no scenario. */
@@ -175,7 +188,8 @@ class RunOutput {
       this.#texts.set(stream, '')
       let waiting = Atomics.add(shared, SHARED.waiting, 1) + 1
       send({ type: 'lines', stream, text })
-      while (waiting >= LINES_WAITING_MAX) {
+      // The main thread would wait for itself.
+      while (!isMainThread && waiting >= LINES_WAITING_MAX) {
         Atomics.wait(shared, SHARED.waiting, waiting)
         waiting = Atomics.load(shared, SHARED.waiting)
       }

@@ -179,6 +179,7 @@ export class SimRunner {
         project,
         build: (file) => buildForSimulation(file, this.#io),
         count,
+        mayPlayHere: totals.of === 1,
         hangMs: this.#settings.hang,
         signal,
       })
