@@ -6,6 +6,8 @@ import type { NodeClock } from '../../src/base/node-clock.ts'
 import type { WorkWatcher } from '../../src/base/work-observer.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { Random } from '../world/random.ts'
+import type { BegunAction } from './actions/action-log.ts'
+import type { Variables } from './actions/descriptions.ts'
 import { Ticks } from './next-tick-queue.ts'
 import { userSite } from './stack-traces.ts'
 import type { TimeZone } from './time/zone.ts'
@@ -47,6 +49,8 @@ export interface RealmHandlers {
   ): Promise<Response> | undefined
   /** The realm began work that a crash can interrupt, such as an append to a feed or a service call. */
   begin(realm: Realm, ...work: Parameters<WorkWatcher>): void
+  /** The realm sends a request, or calls a mock. */
+  act(realm: Realm, action: BegunAction): void
   /** Stops virtual time until real work is done. The run then calls each `done`, in the order of the hold() calls. */
   hold(work: Promise<unknown>, done: () => void): void
 }
@@ -90,6 +94,8 @@ export class Realm {
   isOver = false
   /** The realm's time zone. A program file can change it by setting `TZ`. */
   zone: TimeZone | undefined
+  /** The environment of a program file. Reports hide its secrets. */
+  variables: Variables = {}
   readonly ticks = new Ticks()
   /** Whether process.nextTick() callbacks run before promise callbacks, as in Node.js. */
   hasTicksFirst = false

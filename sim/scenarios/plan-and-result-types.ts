@@ -53,8 +53,25 @@ export interface ScenarioFailure {
   readonly deaths?: readonly ProgramCrash[]
   /** The latest requests of fetch() that a fault has hit, if there were any. */
   readonly requests?: readonly HitRequest[]
+  /** The latest requests and calls of mocks, oldest first, if there were any. */
+  readonly actions?: readonly ProgramAction[]
   /** The last error with a stack that a program has printed, if there was one. */
   readonly printed?: ScenarioOutput
+}
+
+/** A request of fetch(), or a call of a mock. */
+export interface ProgramAction {
+  /** Virtual milliseconds. */
+  readonly at: number
+  /** The name of the copy. */
+  readonly name: string
+  readonly kind: 'request' | 'call'
+  /** For example `POST https://cloud.example/readings`, or `valve.open(3)`. */
+  readonly text: string
+  /** The program's call stack, as source locations, the innermost first. */
+  readonly sites: readonly string[]
+  /** How many actions of the copy were recorded at these locations, including this one. */
+  readonly count: number
 }
 
 /** A request of fetch() that a fault has hit. */

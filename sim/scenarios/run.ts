@@ -191,7 +191,6 @@ class ScenarioRun {
     this.#internet = new Internet({
       realm: this.#realm,
       workOf: (name) => this.#crashLosses.workOf(name),
-      record: (describe) => this.#reporter.record(describe),
     })
     const calm = () => simulation.now >= this.#calmAt
     const isUndisturbed = () => this.#played.length === 0 || calm()
@@ -351,7 +350,7 @@ class ScenarioRun {
     void Promise.resolve().then(() => {
       this.#hasRun = true
     })
-    if (!this.#isOver) this.#fail(this.#realm.run(() => this.#definition.checks.checkNow()))
+    if (!this.#isOver) this.#fail(this.#evaluate(() => this.#definition.checks.checkNow()))
     return this.#isOver
   }
 
@@ -359,12 +358,16 @@ class ScenarioRun {
   async #finish(lateAt: number): Promise<void> {
     let open: Broken | undefined
     const isSettled = () => {
-      open = this.#realm.run(() => this.#definition.checkEnd())
+      open = this.#evaluate(() => this.#definition.checkEnd())
       return open === undefined
     }
     if (this.#isOver || isSettled()) return
     await this.#pass(lateAt, isSettled)
     this.#fail(open)
+  }
+
+  #evaluate(checks: () => Broken | undefined): Broken | undefined {
+    return this.#reporter.actions.ignoring(() => this.#realm.run(checks))
   }
 
   #fail(broken: Broken | undefined): void {
@@ -373,12 +376,14 @@ class ScenarioRun {
     const problems = this.#definition?.problems() ?? []
     const deaths = this.#crashLosses.harmful
     const requests = this.#internet.hits
+    const actions = this.#reporter.actions.latest
     this.#failure = {
       ...broken,
       at: this.#simulation.now,
       ...(problems.length > 0 && { problems }),
       ...(deaths.length > 0 && { deaths }),
       ...(requests.length > 0 && { requests }),
+      ...(actions.length > 0 && { actions }),
       ...(this.#printed !== undefined && { printed: this.#printed }),
     }
   }
@@ -431,6 +436,7 @@ class ScenarioRun {
         return servers && this.#internet.fetch(realm, servers, ...call)
       },
       begin: ({ name }, ...work) => this.#crashLosses.workOf(name).add(...work),
+      act: ({ name }, action) => this.#reporter.actions.add(name, action),
       hold: (work, done) => this.#held.push({ work, done }),
     }
   }

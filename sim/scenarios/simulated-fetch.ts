@@ -5,6 +5,7 @@ import { withSite } from '../../src/base/call-site.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { Repair } from '../runs/fault-target.ts'
 import type { FaultOf } from '../runs/faults/scheduled-fault.ts'
+import { withoutSecrets } from './actions/descriptions.ts'
 import { outside, type Realm } from './execution-context.ts'
 import type { OpenWork, Work } from './pending-calls.ts'
 import type { HitRequest } from './plan-and-result-types.ts'
@@ -21,7 +22,6 @@ interface RunContext {
   /** The realm of the scenario, in which the servers run. */
   readonly realm: Realm
   workOf(name: string): OpenWork
-  record(describe: () => string): void
 }
 
 /** One call of fetch(). */
@@ -63,7 +63,7 @@ export function lacksServer([input]: FetchArguments): [what: string, advice: str
   const url = String(Object(input).url ?? input)
   const address = URL.canParse(url) ? new URL(url).origin : 'https://cloud.example'
   const option = `fetch: { '${address}': (request) => new Response('ok') }`
-  return [`uses fetch() for ${url}`, `Give program() the option ${option}`]
+  return [`uses fetch() for ${withoutSecrets(url)}`, `Give program() the option ${option}`]
 }
 
 /** The servers of one run. */
@@ -124,11 +124,18 @@ export class Internet {
       }
       this.#exchange({ realm, request, handler, fault }).then(arrive, reject)
     })
-    const text = `${request.method} ${request.url}`
-    const work = this.#context.workOf(name).watch(answer, method, () => `fetch() of ${text}`)
-    this.#context.record(() => `${name} sent ${text}`)
+    const describe = (): string =>
+      `${request.method} ${withoutSecrets(request.url, realm.variables)}`
+    const work = this.#context.workOf(name).watch(answer, method, () => `fetch() of ${describe()}`)
+    realm.handlers.act(realm, {
+      kind: 'request',
+      method,
+      id: request.method,
+      first: request.url,
+      prepare: () => describe,
+    })
     if (fault !== undefined) {
-      const hit = { at: this.#now, name, text, how: fault.how, work }
+      const hit = { at: this.#now, name, text: describe(), how: fault.how, work }
       // Keep one hit per fault type and stack, so that retries do not evict the first attempt, whose stack shows the original caller.
       const others = this.#hits.filter(
         (one) => one.how !== hit.how || one.work.caller.stack !== work.caller.stack,
@@ -167,7 +174,7 @@ export class Internet {
       if (response instanceof Response && !response.bodyUsed) return response
       const shown = response instanceof Response ? 'one that was read' : inspect(response)
       return this.#refuse(
-        `the function for ${request.url} has to return a new Response, not ${shown}`,
+        `the function for ${withoutSecrets(request.url)} has to return a new Response, not ${shown}`,
       )
     }
     return new Promise((resolve) => realm.run(serve).then(resolve, (error) => realm.fail(error)))

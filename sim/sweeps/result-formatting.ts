@@ -5,6 +5,7 @@ import { describeFault } from '../runs/faults/schedule.ts'
 import type { Schedule } from '../runs/faults/scheduled-fault.ts'
 import type {
   HitRequest,
+  ProgramAction,
   ProgramCrash,
   ScenarioFailure,
   ScenarioOutput,
@@ -223,11 +224,25 @@ function failureLines(verdict: ScenarioVerdict): string[] {
     ...faultLines(verdict),
     `at ${describeInstant(at)} ${text.slice(0, TEXT_LENGTH_MAX)}`,
     ...indent(frames),
+    ...actionLines(verdict.failure?.actions ?? []),
     ...(printed === undefined ? [] : printedLines(printed)),
     ...requests.flatMap(requestLines),
     ...deaths.slice(-DEATHS_SHOWN_MAX).flatMap(deathLines),
     ...problemLines(problems),
   ]
+}
+
+function actionLines(actions: readonly ProgramAction[]): string[] {
+  if (actions.length === 0) return []
+  const lines = actions.toReversed().flatMap(({ at, name, kind, text, sites, count }) => {
+    const verb = kind === 'request' ? 'sent' : 'called'
+    const earlier = count > 1 ? `, after ${counted(count - 1, `earlier ${kind}`)} there` : ''
+    return [
+      `at ${describeInstant(at)} ${name} ${verb} ${text}`,
+      ...sites.map((site, index) => (index === 0 ? `  at ${site}${earlier}` : `  at ${site}`)),
+    ]
+  })
+  return ['the last actions, newest first:', ...indent(lines)]
 }
 
 function requestLines({ at, name, text, how, sites, isAwaited }: HitRequest): string[] {

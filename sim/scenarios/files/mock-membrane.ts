@@ -3,6 +3,7 @@
 
 import { types } from 'node:util'
 import { currentRealm } from '../execution-context.ts'
+import { MockRecorder } from './mock-recorder.ts'
 import type { Machine } from './process-interface.ts'
 
 type AnyFunction = (...args: unknown[]) => unknown
@@ -10,6 +11,7 @@ type AnyFunction = (...args: unknown[]) => unknown
 /** Wraps objects and functions that pass between one process and the scenario. Plain data passes unchanged. */
 export class Membrane {
   readonly #machine: Machine
+  readonly #recorder: MockRecorder
   /** Maps each object of the scenario to its proxy in the process. `#outer` is the reverse map. */
   readonly #inner = new WeakMap<object, unknown>()
   readonly #outer = new WeakMap<object, unknown>()
@@ -20,10 +22,17 @@ export class Membrane {
 
   constructor(machine: Machine) {
     this.#machine = machine
+    this.#recorder = new MockRecorder(machine.realm)
+  }
+
+  /** Wraps the exports of a replaced module. @param name its key in the option `modules`. */
+  wrapModule(exports: object, name: string): unknown {
+    this.#recorder.loaded(exports, name)
+    return this.#wrap(exports)
   }
 
   /** Wraps an object of the scenario in a proxy for the process. */
-  wrap(target: object): unknown {
+  #wrap(target: object): unknown {
     const known = this.#inner.get(target)
     if (known !== undefined) return known
     const proxy = this.#proxyOf(target)
@@ -34,7 +43,7 @@ export class Membrane {
 
   #inward(value: unknown): unknown {
     if (types.isPromise(value)) return value.then((result) => this.#inward(result))
-    return this.#inner.get(value as object) ?? (hasBehaviour(value) ? this.wrap(value) : value)
+    return this.#inner.get(value as object) ?? (hasBehaviour(value) ? this.#wrap(value) : value)
   }
 
   #outward(value: unknown): unknown {
@@ -70,33 +79,41 @@ export class Membrane {
 
   #proxyOf(object: object): object {
     const machine = this.#machine
+    const recorder = this.#recorder
     const out = (args: unknown[]) => args.map((arg) => this.#outward(arg))
     // An instance of a subclass belongs to the program and has no proxy, so its inherited members get it as `this`.
     const selfOf = (receiver: unknown) => this.#outer.get(receiver as object) ?? receiver
-    return new Proxy(thawed(object), {
+    const traps: ProxyHandler<object> = {
       get: (target, key, receiver) => {
         machine.checkAlive()
         const value: unknown = Reflect.get(target, key, selfOf(receiver))
-        return staysAsItIs(target, key, value) ? value : this.#inward(value)
+        if (staysAsItIs(target, key, value)) return value
+        recorder.read(object, key, value)
+        return this.#inward(value)
       },
       set: (target, key, value, receiver) => {
         machine.checkAlive()
+        recorder.setting(traps.set, object, key, value)
         return Reflect.set(target, key, this.#outward(value), selfOf(receiver))
       },
       apply: (target, self, args) => {
         machine.checkAlive()
         const own = typeof self === 'function' ? self : selfOf(self)
-        return this.#inward(Reflect.apply(target as AnyFunction, own, out(args)))
+        const act = (): unknown => Reflect.apply(target as AnyFunction, own, out(args))
+        return this.#inward(recorder.call(traps.apply, object, args, act))
       },
       construct: (target, args, newTarget) => {
         machine.checkAlive()
+        recorder.constructing(traps.construct, object, args)
         const made = selfOf(newTarget) as AnyFunction
         const instance: object = Reflect.construct(target as AnyFunction, out(args), made)
-        if (made === target) return this.wrap(instance) as object
+        if (made === target) return this.#wrap(instance) as object
         this.#derived.add(instance)
+        recorder.watchInherited(instance, target as AnyFunction)
         return instance
       },
-    })
+    }
+    return new Proxy(thawed(object), traps)
   }
 }
 

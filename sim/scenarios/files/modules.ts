@@ -59,6 +59,7 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     })
     const { stdout, stderr } = process
     this.process = process
+    machine.realm.variables = process.env
     this.#console = Object.assign(new Console({ stdout, stderr, colorMode: false }), { Console })
     const fetch = (...args: FetchArguments): Promise<Response> => {
       const { realm } = machine
@@ -98,7 +99,7 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     return this.#once(`replacement of ${name}`, () => {
       const exports = this.#sources.replacements.get(name)?.()
       if (Object(exports) === exports && !util.types.isPromise(exports)) {
-        return this.#membrane.wrap(exports as object)
+        return this.#membrane.wrapModule(exports as object, name)
       }
       const advice = 'A function in `modules` has to return the exports, without a promise'
       return this.#machine.refuse(`gets ${util.inspect(exports)} for ${name}`, advice)

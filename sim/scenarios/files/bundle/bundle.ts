@@ -5,12 +5,15 @@ import { join, resolve } from 'node:path'
 import { Script } from 'node:vm'
 import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
+import { isDebugged } from '../../debugger.ts'
 import { guardCatchBlocks } from '../dead-process-unwinding.ts'
 import { builtInGlobalsIn, linkGlobals, share } from '../global-object.ts'
 import { Project } from '../project-paths.ts'
 import { build } from './build.ts'
 import { askForModuleObjects, prepareModuleObjects } from './common-js.ts'
+import { sourceMapComment } from './debug-source-map.ts'
 import { findUndeclared } from './implicit-globals.ts'
+import { createNoteCall, findMockLines, instrumentMocks, type NoteCall } from './mock-calls.ts'
 import { LOADER, quote } from './module-names.ts'
 import type { BundleRequest } from './plugin.ts'
 import { resolveIn } from './require-resolve.ts'
@@ -67,7 +70,7 @@ export interface Bundle extends Pick<BundleRequest, 'app'> {
 type Compiled = (
   lateScope: object,
 ) => (
-  loader: Loader,
+  loader: Loader & { readonly noteCall: NoteCall },
   require: unknown,
   global: unknown,
   createModule: (path: string) => object,
@@ -130,7 +133,9 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   )
   const guarded = guardCatchBlocks(text, map, `${LOADER}.checkAlive();`)
   const { code, late } = restoreDeclarations(guarded, map, folder)
-  const body = askForModuleObjects(awaitImportsTogether(code, files, main), '__lyreModule')
+  const mockLines = findMockLines(built, request, folder)
+  const watched = instrumentMocks(code, map, mockLines)
+  const body = askForModuleObjects(awaitImportsTogether(watched, files, main), '__lyreModule')
     .replace(FINDS_GLOBAL, (found) => '__lyreGlobal'.padEnd(found.length))
     .replace(HIDES_IMPORT, (found) => `${LOADER}.refuseImport`.padEnd(found.length))
   const globals = [...new Set([...OWN_GLOBALS, ...builtInGlobalsIn(text)])].filter(
@@ -139,7 +144,8 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   const script = functionOf(withoutLate({ code: body, late }), globals, isStrict)
   const scoped = `(function () { with (arguments[0]) return ${script} })`
   const name = nameWithSources({ code: scoped, map, folder, file: request.file })
-  const compiled = compile(scoped, name, request.file)
+  const comment = isDebugged() ? sourceMapComment({ map, folder }) : ''
+  const compiled = compile(scoped + comment, name, request.file)
   if (!isStrict) {
     const whole = `run(${functionOf(body, globals, false)})`
     for (const name of await findUndeclared(esbuild, whole).catch(refuse)) share(name)
@@ -163,7 +169,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
       Object.assign(require as object, { main })
       const expose: Loader['expose'] = (read) => loader.expose(withEarlyReads(read))
       const [accessors, run] = compiled(createLateScope(late))(
-        { ...loader, expose },
+        { ...loader, expose, noteCall: createNoteCall(mockLines) },
         require,
         global,
         create,
@@ -197,7 +203,7 @@ function hasUseStrict(bundled: string, path: string): boolean {
 
 function compile(code: string, filename: string, file: string): Compiled {
   try {
-    return new Script(code, { filename, lineOffset: -1 }).runInThisContext()
+    return new Script(code, { filename }).runInThisContext()
   } catch (error) {
     throw new UsageError(`${file} cannot be loaded: ${String(error)}`, { cause: error })
   }

@@ -3,6 +3,7 @@
 
 import type { SourceMapping } from 'node:module'
 import { resolve } from 'node:path'
+import { isDebugged } from '../../debugger.ts'
 import { type CoveredScript, prepareCoverage } from './coverage.ts'
 import { VIRTUAL } from './virtual-modules.ts'
 
@@ -15,7 +16,9 @@ const bundles = new Map<string, Pick<CoveredScript, 'map' | 'folder'>>()
 /** The file name for the script of a bundle. */
 export function nameWithSources(script: CoveredScript): string {
   if (bundles.size === 0) translateStacks()
-  const name = prepareCoverage(script) ?? `lyre-bundle-${bundles.size}`
+  const id = `lyre-bundle-${bundles.size}`
+  // Editors use the source map of a script only if it lies in their workspace.
+  const name = prepareCoverage(script) ?? (isDebugged() ? `${script.file}.${id}.js` : id)
   bundles.set(name, { map: script.map, folder: script.folder })
   const names = [...bundles.keys()].map((one) => one.replace(/\W/g, '\\$&'))
   places = RegExp(`(${names.join('|')}):(\\d+):(\\d+)`, 'g')
@@ -34,11 +37,12 @@ function translateStacks(): void {
 
 function sourceOf(place: string, name: string, line: string, column: string): string {
   const bundle = bundles.get(name)
-  const found: Partial<SourceMapping> =
-    bundle?.map.findEntry(Number(line) - 1, Number(column) - 1) ?? {}
+  // The bundled code starts on the second line.
+  const index = Number(line) - 2
+  const found: Partial<SourceMapping> = bundle?.map.findEntry(index, Number(column) - 1) ?? {}
   const { generatedLine, originalSource: source, originalLine = 0, originalColumn = 0 } = found
   // The helpers of esbuild have no source.
-  const isVirtual = generatedLine !== Number(line) - 1 || source?.startsWith(`${VIRTUAL}:`)
+  const isVirtual = generatedLine !== index || source?.startsWith(`${VIRTUAL}:`)
   if (bundle === undefined || source === undefined || isVirtual) return `${VIRTUAL}:${place}`
   return `${resolve(bundle.folder, decodeURI(source))}:${originalLine + 1}:${originalColumn + 1}`
 }
