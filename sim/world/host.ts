@@ -82,7 +82,7 @@ export function createHost(
     async ciphers() {
       // Wakes the loop, because the application may be awaiting this promise.
       process.network.woke()
-      return createCiphers((count) => random.bytes(count))
+      return createCiphers((count) => random.bytes(count), process.network.slab)
     },
     surface,
   }

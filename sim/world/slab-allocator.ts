@@ -9,25 +9,26 @@ const LOOP_BYTES_MAX = 32
 
 /** Copies bytes. A large buffer is freed when none of its pieces is in use. */
 export class Slab {
-  #bytes = new Uint8Array(SLAB_BYTES)
+  #buffer = new ArrayBuffer(SLAB_BYTES)
   #size = 0
+
+  allocate(length: number): Uint8Array {
+    if (length > CUT_BYTES_MAX) return new Uint8Array(length)
+    if (this.#size + length > SLAB_BYTES) {
+      this.#buffer = new ArrayBuffer(SLAB_BYTES)
+      this.#size = 0
+    }
+    const piece = new Uint8Array(this.#buffer, this.#size, length)
+    this.#size += length
+    return piece
+  }
 
   /** Copies the bytes from index `from` to index `to`. */
   copy(bytes: Uint8Array, from = 0, to = bytes.length): Uint8Array {
     const length = to - from
-    if (length > CUT_BYTES_MAX) return bytes.slice(from, to)
-    if (this.#size + length > SLAB_BYTES) {
-      this.#bytes = new Uint8Array(SLAB_BYTES)
-      this.#size = 0
-    }
-    const start = this.#size
-    this.#size += length
-    if (length > LOOP_BYTES_MAX) this.#bytes.set(bytes.subarray(from, to), start)
-    else {
-      for (let index = 0; index < length; index++) {
-        this.#bytes[start + index] = bytes[from + index] as number
-      }
-    }
-    return this.#bytes.subarray(start, this.#size)
+    const piece = this.allocate(length)
+    if (length > LOOP_BYTES_MAX) piece.set(length < bytes.length ? bytes.subarray(from, to) : bytes)
+    else for (let index = 0; index < length; index++) piece[index] = bytes[from + index] as number
+    return piece
   }
 }
