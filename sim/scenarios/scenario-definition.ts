@@ -109,9 +109,14 @@ export class ScenarioDefinition {
 
   /** The problems of all copies that are not down. */
   problems(): ProgramProblem[] {
-    return [...this.copies.values()].flatMap(({ name, nodes }) =>
-      nodes.flatMap((lyre) => lyre.problems()).map((problem) => ({ name, ...problem })),
-    )
+    // Checks call this after each event, and flatMap() is several times slower than these loops.
+    const problems: ProgramProblem[] = []
+    for (const { name, nodes } of this.copies.values()) {
+      for (const lyre of nodes) {
+        for (const problem of lyre.problems()) problems.push({ name, ...problem })
+      }
+    }
+    return problems
   }
 
   /** The warnings about loops whose last round has failed. every() catches their errors, so nothing else would show them. */

@@ -27,8 +27,9 @@ export function addHealthChecks(
     nodes.flatMap((lyre) => lyre.problems()).filter(({ code }) => !tolerate.includes(code))
 
   const all = [...programs.values()].flat()
+  const isAllowed = ({ code }: Problem): boolean => code !== 'forbidden' || tolerate.includes(code)
   always('each program has the rights that it needs in `may`', () =>
-    all.flatMap(problemsOf).every(({ code }) => code !== 'forbidden'),
+    all.every(({ nodes }) => nodes.every((lyre) => lyre.problems().every(isAllowed))),
   )
 
   const isExcused = (name: string, problem: Problem): boolean => {

@@ -213,10 +213,20 @@ function twinsOf(stem: string): string[] {
   return ENDINGS.map((ending) => stem + ending)
 }
 
+/** A call with many more arguments overflows the stack. */
+const ARGUMENTS_MAX = 4_096
+
 function toBase64(bytes: Uint8Array): string {
-  return btoa(Array.from(bytes, (octet) => String.fromCharCode(octet)).join(''))
+  let binary = ''
+  for (let start = 0; start < bytes.length; start += ARGUMENTS_MAX) {
+    binary += Reflect.apply(String.fromCharCode, null, bytes.subarray(start, start + ARGUMENTS_MAX))
+  }
+  return btoa(binary)
 }
 
 function fromBase64(text: string): Uint8Array {
-  return Uint8Array.from(atob(text), (character) => character.charCodeAt(0))
+  const binary = atob(text)
+  const bytes = new Uint8Array(binary.length)
+  for (let index = 0; index < bytes.length; index++) bytes[index] = binary.charCodeAt(index)
+  return bytes
 }

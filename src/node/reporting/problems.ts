@@ -137,16 +137,18 @@ export class Problems {
 
   /** The current problems, sorted by severity (worst first) and then by age (oldest first). */
   list(): Problem[] {
+    // The checks of a simulation call this after each event.
+    if (this.#entryCount === 0) return []
+
     const now = this.#now()
-    const ranked = [...this.#kinds()].flatMap((kind) =>
-      shownOf(kind, now)
-        .map((entry) => problemOf(entry, now))
-        .sort((one, other) => mildnessOf(one) - mildnessOf(other) || other.ageMs - one.ageMs)
-        .map((problem, index) => ({
-          problem,
-          rank: 2 * mildnessOf(problem) + Number(index >= PROMINENT_MAX),
-        })),
-    )
+    const ranked: { readonly problem: Problem; readonly rank: number }[] = []
+    for (const kind of this.#kinds()) {
+      const problems = shownOf(kind, now).map((entry) => problemOf(entry, now))
+      problems.sort((one, other) => mildnessOf(one) - mildnessOf(other) || other.ageMs - one.ageMs)
+      problems.forEach((problem, index) => {
+        ranked.push({ problem, rank: 2 * mildnessOf(problem) + Number(index >= PROMINENT_MAX) })
+      })
+    }
     return ranked
       .sort((one, other) => one.rank - other.rank || other.problem.ageMs - one.problem.ageMs)
       .map(({ problem }) => problem)
@@ -262,11 +264,13 @@ export class Problems {
   }
 
   #shown(now: number): Entry[] {
-    return [...this.#kinds()].flatMap((kind) => shownOf(kind, now))
+    return this.#kinds().flatMap((kind) => shownOf(kind, now))
   }
 
-  *#kinds(): Iterable<Kind> {
-    for (const kinds of this.#owners.values()) yield* kinds.values()
+  #kinds(): Kind[] {
+    const all: Kind[] = []
+    for (const kinds of this.#owners.values()) for (const kind of kinds.values()) all.push(kind)
+    return all
   }
 }
 
@@ -283,7 +287,8 @@ function keyOf(topic: string): string {
 }
 
 function problemOf({ fields, beganAt }: Entry, now: number): Problem {
-  return { ...fields, ageMs: Math.max(0, Math.round(now - beganAt)) }
+  const { code, subject, text, severity, count } = fields
+  return { code, subject, text, severity, count, ageMs: Math.max(0, Math.round(now - beganAt)) }
 }
 
 function isSame(one: Entry['fields'], other: Entry['fields']): boolean {

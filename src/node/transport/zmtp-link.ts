@@ -271,17 +271,19 @@ class ZmtpLink extends Link {
 }
 
 function encodeNumber(number: number): Uint8Array {
+  // A DataView would make V8 move the small array out of its heap, which is slow.
   const bytes = new Uint8Array(NUMBER_BYTES)
-  const view = new DataView(bytes.buffer)
-  view.setUint16(0, number / 2 ** 32)
-  view.setUint32(2, number >>> 0)
+  let rest = number
+  for (let index = NUMBER_BYTES - 1; index >= 0; index--) {
+    bytes[index] = rest
+    rest = Math.floor(rest / 256)
+  }
   return bytes
 }
 
 function decodeNumber(bytes: Uint8Array): number | undefined {
   if (bytes.length !== NUMBER_BYTES) return undefined
-  const view = new DataView(bytes.buffer, bytes.byteOffset)
-  return view.getUint16(0) * 2 ** 32 + view.getUint32(2)
+  return bytes.reduce((number, byte) => 256 * number + byte, 0)
 }
 
 const PASSED: LinkEvent = { type: 'passed' }
