@@ -11,12 +11,12 @@ function read(path: string): string {
 
 /** docs.slow.test.ts compiles `ts` blocks. These files import each other, so tsc checks them. */
 function blocksOf(page: string): string[] {
-  const blocks = read(`docs/guide/${page}`).matchAll(/^```(?:typescript|jsonc)\n(.*?)^```$/gms)
+  const blocks = read(page).matchAll(/^```(?:typescript|jsonc)\n(.*?)^```$/gms)
   return Array.from(blocks, ([, code]) => code)
 }
 
 t.test('the tutorial shows each program whole, and no other code than the example', async (t) => {
-  const blocks = blocksOf('greenhouse.md')
+  const blocks = blocksOf('docs/guide/greenhouse.md')
   const names = readdirSync(new URL('examples/greenhouse', ROOT)).filter((name) =>
     /\.(ts|jsonc)$/.test(name),
   )
@@ -34,7 +34,7 @@ t.test('the tutorial shows each program whole, and no other code than the exampl
 t.test('the first pages show no other code than lyre init writes', async (t) => {
   const names = ['lyre.jsonc', 'src/sensor.ts', 'src/heater.ts', 'test/heating.scenario.ts']
   const starter = names.map((name) => read(`examples/starter/${name}`)).join()
-  for (const page of ['getting-started.md', 'testing.md']) {
+  for (const page of ['README.md', 'docs/guide/getting-started.md', 'docs/guide/testing.md']) {
     const blocks = blocksOf(page)
     t.ok(blocks.length > 0, page)
     t.same(

@@ -45,8 +45,8 @@ t.test('two copies of the first program of the README greet each other', async (
   }
 })
 
-t.test('the pump of the README waters for its sensor, and for a caller', async (t) => {
-  const { program, command } = await follow(t, 'README.md')
+t.test('the pump of the guide waters for its sensor, and for a caller', async (t) => {
+  const { program, command } = await follow(t, 'docs/guide/getting-started.md')
   const [sensor, pump] = [program('sensor.mjs'), program('pump.mjs')]
   await prints(pump, 'watering')
   sensor.kill('SIGINT')

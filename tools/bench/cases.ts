@@ -240,7 +240,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     trial: (contestant) => startTrial(contestant, 100),
   },
   launch: {
-    about: 'the sensor of the README until its node has started, beyond bare Node.js',
+    about: 'the sensor of the guide until its node has started, beyond bare Node.js',
     sizes: [],
     rivals: [],
     metrics: [

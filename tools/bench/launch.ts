@@ -1,6 +1,7 @@
 /**
- * The sensor of the README: `launch PORT ENTRY`. Prints the age and the memory of the process when its node has started. Without an
- * entry it is bare Node.js. It imports nothing else, because that would count.
+ * The sensor of the guide: `launch PORT ENTRY`. Prints the age and the memory of the process when
+ * its node has started. Without an entry it is bare Node.js. It imports nothing else, because that
+ * would count.
  */
 
 const [port, entry] = process.argv.slice(2)
