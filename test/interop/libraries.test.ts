@@ -3,7 +3,7 @@
  * commit. The default is 689a6d5, the first one with feeds and leaders.
  */
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -103,6 +103,31 @@ for (const [first, second] of [
     t.equal(await one.whileLeader(one.lyre, 'pump', ({ term }) => typeof term, options), 'number')
   })
 }
+
+t.test('a former node reads and extends a feed that a crash has left with padding', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'lyre-libraries-'))
+  t.teardown(() => rmSync(folder, { recursive: true }))
+  const appended: string[] = []
+  const warnings: unknown[] = []
+  for (const [life, version] of [current, former, current, former].entries()) {
+    const state = join(folder, `${life}`)
+    const lyre = version.createLyre({ interface: '127.0.0.1', beacon: false, name: 'pi', state })
+    lyre.on('warning', (warning) => warning.code.startsWith('feed') && warnings.push(warning))
+    try {
+      const feed = await version.openFeed(lyre, 'farm')
+      for (const value of ['a', 'b', 'c']) appended.push(await feed.append(value))
+      // A copy of an open feed is what a crash leaves.
+      cpSync(join(state, 'feeds'), join(folder, `${life + 1}`, 'feeds'), { recursive: true })
+
+      const read: string[] = []
+      void feed.read(({ id }) => void read.push(id))
+      await eventually('the last entry', () => read.at(-1) === appended.at(-1))
+      t.same([read, warnings], [appended, []])
+    } finally {
+      await lyre.stop()
+    }
+  }
+})
 
 t.test('a deploy reaches a former machine, and last if that knows no stages', async (t) => {
   const { one: old, other: laptop, folder } = await startBoth(t, 'former', 'current')

@@ -1,6 +1,7 @@
 // Stores the files of a feed in a subfolder of the state folder. The subfolder is created with the first file.
 
-import { NO_BYTES } from '../../../../protocol/base/bytes.ts'
+import { concatenate, NO_BYTES } from '../../../../protocol/base/bytes.ts'
+import { paddingAt } from '../../../../protocol/feeds/padding.ts'
 import { BLOCK_BYTES } from '../../../../protocol/feeds/retention.ts'
 import { folderNameOf } from '../../../../protocol/feeds/storage.ts'
 import { closeAfter, codeOf, type DiskFile, isMissing, type Lyre } from '../../kit.ts'
@@ -12,6 +13,8 @@ const OPEN_MAX = 4
 const STAT_MS = 20
 /** The error codes with which creating the folder for feeds fails on a read-only or full disk. */
 const UNWRITABLE: readonly unknown[] = ['EROFS', 'ENOSPC', 'EDQUOT']
+/** Larger appends get no padding, because too few of them fit into a block to save writes. */
+const PADDED_BYTES_MAX = BLOCK_BYTES / 4
 
 const ignore = () => {}
 
@@ -28,6 +31,8 @@ export class DiskFiles implements Files {
   readonly #open = new Map<string, DiskFile>()
   /** Files that may end with a partial write, and the offset at which it begins. */
   readonly #spoiled = new Map<string, number>()
+  /** Files that end with padding, and where it lies. */
+  readonly #padded = new Map<string, { readonly start: number; readonly end: number }>()
   /** Files whose directory entries are fsynced. */
   readonly #named = new Set<string>()
   #seen: { name: string; at: number } | undefined
@@ -92,13 +97,13 @@ export class DiskFiles implements Files {
     this.#open.set(name, file)
     const isUnlinked = known && this.#isUnlinked(name, known)
     try {
-      if (this.#spoiled.has(name)) await file.truncate(offset)
-      await file.write(bytes, 0, bytes.length, offset)
+      await this.#writeEnd(name, file, offset, bytes)
       await file.datasync()
       if (!this.#named.has(name)) await this.#lyre.disk.sync(this.#folder as string)
     } catch (error) {
       // A failed fsync marks pages as clean although they are not on the disk, so the next attempt has to write them again.
       this.#spoiled.set(name, offset)
+      this.#padded.delete(name)
       await (offset === 0 ? this.remove(name) : file.truncate(offset)).catch(ignore)
       await this.#closeFile(name)
       throw error
@@ -112,6 +117,10 @@ export class DiskFiles implements Files {
     this.#named.clear()
     await this.#closeFile(name)
     await this.append(name, offset, bytes)
+  }
+
+  async unpad(name: string, size: number): Promise<void> {
+    if (await this.#cut(name, size)) await this.settle(name)
   }
 
   async overwrite(name: string, bytes: Uint8Array): Promise<void> {
@@ -134,6 +143,7 @@ export class DiskFiles implements Files {
     await this.#closeFile(name)
     await this.#lyre.disk.rm(this.pathOf(name), { force: true })
     this.#spoiled.delete(name)
+    this.#padded.delete(name)
     this.#named.delete(name)
     if (this.#latest?.name === name) this.#latest = undefined
   }
@@ -141,6 +151,39 @@ export class DiskFiles implements Files {
   async close(): Promise<void> {
     this.#latest = undefined
     for (const name of [...this.#open.keys()]) await this.#closeFile(name)
+    // This needs no sync, because the next opening cuts off padding that has come back.
+    for (const [name, { start }] of this.#padded) await this.#cut(name, start)
+  }
+
+  /** Replaces everything from `offset` on by these bytes and their padding (storage.md 11.2). */
+  async #writeEnd(name: string, file: DiskFile, offset: number, bytes: Uint8Array): Promise<void> {
+    // The first append gets no padding, because many programs append once and exit.
+    const mayPad = this.#named.has(name) && bytes.length <= PADDED_BYTES_MAX
+    const start = offset + bytes.length
+    const padding = mayPad ? paddingAt(name, start) : NO_BYTES
+    const end = start + padding.length
+
+    const old = this.#padded.get(name)
+    this.#padded.delete(name)
+    const isMisfit = old !== undefined && old.end !== end
+    if (isMisfit || this.#spoiled.has(name)) await file.truncate(offset)
+
+    const written = end > start ? concatenate([bytes, padding]) : bytes
+    await file.write(written, 0, written.length, offset)
+    if (end > start) this.#padded.set(name, { start, end })
+  }
+
+  /** Shortens a file. If that fails, the next append does it. @returns whether the file changed. */
+  async #cut(name: string, size: number): Promise<boolean> {
+    this.#padded.delete(name)
+    try {
+      if ((await this.sizeOf(name)) <= size) return false
+      await closeAfter(this.#lyre.disk.open(this.pathOf(name), 'r+'), (file) => file.truncate(size))
+      return true
+    } catch {
+      this.#spoiled.set(name, size)
+      return false
+    }
   }
 
   /** Whether the open file was deleted or replaced by a copy. Compares inodes, because writes to such a file still succeed. */

@@ -11,8 +11,13 @@ export interface Files {
   sizeOf(name: string): Promise<number>
   /** The bytes from `start` to before `end`, which the caller must not change. There are fewer if the file is shorter or absent. */
   read(name: string, start?: number, end?: number): Promise<Uint8Array>
-  /** Appends and syncs bytes. `offset` must be the file's current size. After a failure, the file still ends at `offset`. */
+  /**
+   * Appends and syncs bytes, and may put padding behind them. `offset` must be the file's current
+   * size without padding. After a failure, the file ends at `offset`.
+   */
   append(name: string, offset: number, bytes: Uint8Array): Promise<void>
+  /** Cuts off, if possible, the padding that may follow the first `size` bytes. */
+  unpad(name: string, size: number): Promise<void>
   /** Writes and syncs bytes at the beginning of a file, which may be new. */
   overwrite(name: string, bytes: Uint8Array): Promise<void>
   /** Syncs, if possible, what a killed process may have left unsynced. */
@@ -35,6 +40,7 @@ export function createMemoryFiles(): Files {
     append: async (name, _, bytes) =>
       void files.set(name, (files.get(name) ?? new Writer()).bytes(bytes)),
     overwrite: async (name, bytes) => void files.set(name, new Writer().bytes(bytes)),
+    unpad: async () => {},
     settle: async () => {},
     remove: async (name) => void files.delete(name),
     close: async () => files.clear(),

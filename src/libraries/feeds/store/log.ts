@@ -35,7 +35,7 @@ export interface LogContext extends Pick<StoreOptions, 'onChange' | 'onProblem'>
 /** One file of a log. It holds the entries from number `first` up to the start of the next segment. */
 export interface Segment {
   readonly first: number
-  /** The size in bytes, including buffered bytes that are not written yet. */
+  /** The size in bytes, including buffered bytes that are not written yet, but not padding. */
   size: number
   /** The age of its first batch. Only the last segment needs it. */
   oldest?: StampedAge | undefined
@@ -253,6 +253,8 @@ export class Log implements Usage {
   async #write(bodies: readonly Uint8Array[], isNew: boolean, mayWait: boolean): Promise<Segment> {
     if (isNew) {
       await this.flush()
+      const last = this.segments.at(-1)
+      if (last?.size) await this.#context.files.unpad(this.fileOf(last.first), last.size)
       this.#isRolling = true
     }
     const segment = isNew ? { first: this.#next, size: 0 } : (this.segments.at(-1) as Segment)

@@ -1,7 +1,9 @@
-// Rebuilds the state of a feed's logs from their files. It never changes a file with a valid record. storage.md, section 4.
+// Rebuilds the state of a feed's logs from their files. Of a file with a valid record, it only cuts
+// off the padding. storage.md, sections 4 and 11.
 
 import { recordsIn } from '../../../../protocol/base/checksummed-records.ts'
 import { extendEpochRanges } from '../../../../protocol/feeds/epoch-ranges.ts'
+import { isPadding, unpaddedSizeOf } from '../../../../protocol/feeds/padding.ts'
 import type { Range } from '../../../../protocol/feeds/ranges.ts'
 import { decodeBody, epochRangesAfter, isAfter } from '../../../../protocol/feeds/segment.ts'
 import {
@@ -55,7 +57,11 @@ async function recoverLog(
   const fileOf = ({ first }: Segment) => segmentFileOf({ ...identity, first })
   const last = segments.at(-1) as Segment
   await files.settle(fileOf(last))
-  const { known, damaged, end } = await replay(context, identity, segments)
+  const { known, damaged, end, paddingBytes } = await replay(context, identity, segments)
+  if (paddingBytes > 0) {
+    last.size = end
+    await files.unpad(fileOf(last), end)
+  }
   if (end < last.size) {
     const text = `the last ${last.size - end} bytes of ${files.pathOf(fileOf(last))} are torn by a power cut or damaged; only other nodes can still have the entries in them`
     onProblem({ kind: 'damage', text })
@@ -75,7 +81,7 @@ async function replay(
   identity: Identity,
   segments: readonly Segment[],
   limit = Number.POSITIVE_INFINITY,
-): Promise<{ known: Knowledge | undefined; damaged: Range[]; end: number }> {
+): Promise<{ known: Knowledge | undefined; damaged: Range[]; end: number; paddingBytes: number }> {
   const segment = segments.at(-1) as Segment
   const file = segmentFileOf({ ...identity, first: segment.first })
   const recall = async () =>
@@ -85,7 +91,12 @@ async function replay(
   const damaged: Range[] = []
   let known: Knowledge | undefined
   let [next, end] = [segment.first, 0]
-  for (const record of recordsIn(file, 0, await context.files.read(file))) {
+
+  const bytes = await context.files.read(file)
+  const records = [...recordsIn(file, 0, bytes)].filter((record) => !isPadding(record))
+  const size = unpaddedSizeOf(file, bytes, records)
+  for (const record of records) {
+    if (record.end > size) break
     const content = decodeBody(record.body)
     end = record.end
     if (content === undefined) continue
@@ -113,5 +124,5 @@ async function replay(
       epochRanges: epochRangesAfter(batch, tip).reduce(extendEpochRanges, epochRanges),
     }
   }
-  return { known: known ?? (await recall()), damaged, end }
+  return { known: known ?? (await recall()), damaged, end, paddingBytes: bytes.length - size }
 }

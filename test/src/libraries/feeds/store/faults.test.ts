@@ -30,7 +30,7 @@ t.test('a torn end is reported, and stays as it is', async (t) => {
   await pi.open()
   const [, lost] = await pi.append('a', 'torn')
   const [path] = pi.files()
-  const torn = pi.disk.readFile(path).slice(0, -2)
+  const torn = pi.disk.readFile(path).slice(0, pi.store.logs()[0].bytes - 2)
   pi.crash()
   pi.disk.writeFile(path, torn)
   await pi.open()
