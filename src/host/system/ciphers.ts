@@ -1,4 +1,4 @@
-// The cryptography of encrypted connections: boxes by the package tweetnacl, everything else by Node.js (docs/adr/0013).
+// The cryptography of encrypted connections. Node.js has all except the boxes (docs/adr/0013).
 
 import type { JsonWebKey, KeyObject } from 'node:crypto'
 import type { Cipher, Ciphers, KeyPair } from '../host.ts'
