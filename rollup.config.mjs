@@ -6,12 +6,12 @@ import commonjs from '@rollup/plugin-commonjs'
 import { nodeResolve } from '@rollup/plugin-node-resolve'
 import { dts } from 'rollup-plugin-dts'
 import { nodeChunks } from './tools/build/chunks.mjs'
+import { inlinedPackages } from './tools/build/inlined.mjs'
 import { objectSizes } from './tools/build/object-sizes.mjs'
 import { browserEntries, builtPage } from './tools/build/page.mjs'
 import {
   builtins,
   entryFiles,
-  licences,
   moduleDeclarations,
   optionalPackages,
   sourceList,
@@ -90,7 +90,7 @@ const commonJs = {
     nodeResolve({ exportConditions: ['node'] }),
     commonjs({ include: /node_modules/ }),
     entryFiles({ libraries: LIBRARIES, standIns: STAND_INS, version }),
-    licences(),
+    inlinedPackages({ version }),
     sourceList(),
   ],
   output: {

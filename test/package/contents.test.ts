@@ -19,7 +19,7 @@ const ALLOWED = [
   /^examples\/[a-z-]+\.(ts|html)$/,
   /^examples\/(greenhouse|starter(\/src|\/test)?)\/[a-z.-]+\.(ts|jsonc?|yml)$/,
   /^dist\/(chunks|types|src|protocol|sim|web)\/([a-z]+\/|v5-compat\/){0,4}[a-z\d-]+\.(((bundler|browser)\.)?m?js|d\.m?ts)$/,
-  /^dist\/(package\.json|licences\.txt)$/,
+  /^dist\/(package\.json|licences\.txt|inlined\.cdx\.json)$/,
 ]
 
 t.setTimeout(TIMEOUT_MS)
@@ -81,9 +81,23 @@ t.test('a bundle has the pairing and the collector only if its program uses them
   t.same(await partsOf('pairWith, createCollector'), [true, true])
 })
 
-t.test('inlined packages have their licences', async (t) => {
-  for (const name of ['uuid', 'tweetnacl', 'uqr', 'ignore', 'mrmime'])
-    t.match(read('dist/licences.txt'), `${name}\n`)
+t.test('the inlined packages are listed with their versions and licences', async (t) => {
+  const { components } = JSON.parse(read('dist/inlined.cdx.json'))
+  const names = components.map(({ name }) => name)
+  const sources = readFileSync(join(ROOT, 'dist/sources.json'), 'utf8')
+  const ofNode = new Set(sources.match(/(?<=node_modules\/)(@[^/]+\/)?[^/]+/g))
+  // d3-force brings d3-quadtree, and only the dashboard has a copy of eventemitter3.
+  const ofDashboard = ['preact', 'uplot', 'd3-force', 'd3-quadtree', 'eventemitter3']
+  t.ok(ofNode.has('uuid'))
+  for (const name of [...ofNode, ...ofDashboard]) t.ok(names.includes(name), name)
+  t.notOk(names.includes('commander'), 'a package that is only installed')
+
+  const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8'))
+  for (const { name, version, purl } of components) {
+    t.equal(version, packages[`node_modules/${name}`].version)
+    t.equal(decodeURIComponent(purl), `pkg:npm/${name}@${version}`)
+    t.match(read('dist/licences.txt'), `${name} ${version}\n`)
+  }
 })
 
 t.test(

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { buildSync } from 'esbuild'
-import { licencesOf } from './plugins.mjs'
+import { licencesOf } from './inlined.mjs'
 
 const BROWSERS = ['chrome108', 'firefox112', 'safari16']
 
@@ -11,7 +11,7 @@ export function builtPage() {
   return {
     name: 'built-page',
     resolveId: (id) => (id === '#built' ? id : null),
-    load: (id) => (id === '#built' ? { code: buildPage(), map: { mappings: '' } } : null),
+    load: (id) => (id === '#built' ? buildPage() : null),
   }
 }
 
@@ -50,7 +50,7 @@ export function browserEntries() {
 }
 
 function buildPage() {
-  const inputs = []
+  const inlinedPaths = []
   const bundle = (options) => {
     const { outputFiles, metafile } = buildSync({
       bundle: true,
@@ -60,7 +60,8 @@ function buildPage() {
       target: BROWSERS,
       ...options,
     })
-    inputs.push(...Object.keys(metafile.inputs))
+    const [{ inputs }] = Object.values(metafile.outputs)
+    inlinedPaths.push(...Object.keys(inputs).filter((path) => inputs[path].bytesInOutput > 0))
     return outputFiles[0].text
   }
   const files = {
@@ -81,6 +82,8 @@ function buildPage() {
     '/lyre/page.css': bundle({ entryPoints: ['web/page/styles/index.css'] }),
     '/lyre/icon.svg': readFileSync('web/page/icon.svg', 'utf8'),
   }
-  files['/lyre/licences.txt'] = licencesOf(inputs)
-  return `export const FILES = ${JSON.stringify(files, null, 2)}`
+  files['/lyre/licences.txt'] = licencesOf(inlinedPaths)
+
+  const code = `export const FILES = ${JSON.stringify(files, null, 2)}`
+  return { code, map: { mappings: '' }, meta: { inlinedPaths } }
 }

@@ -1,6 +1,6 @@
 // The plugins of rollup.config.mjs.
 
-import { chmodSync, readdirSync, readFileSync } from 'node:fs'
+import { chmodSync, readFileSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
 import { relative, resolve } from 'node:path'
 import { transform } from 'esbuild'
@@ -138,33 +138,4 @@ export function sourceList() {
       this.emitFile({ type: 'asset', fileName: 'sources.json', source })
     },
   }
-}
-
-/** Writes the licences of the packages that are inlined. */
-export function licences() {
-  return {
-    name: 'licences',
-    generateBundle(_, bundle) {
-      const source = licencesOf(
-        Object.values(bundle)
-          .flatMap(({ moduleIds = [] }) => moduleIds)
-          .filter((id) => !id.startsWith('\0')),
-      )
-      this.emitFile({ type: 'asset', fileName: 'licences.txt', source })
-    },
-  }
-}
-
-/** The licences of the packages that these files belong to. Packages with the same text share it. */
-export function licencesOf(paths) {
-  const folders = paths.flatMap(
-    (path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path.replaceAll('\\', '/'))?.[0] ?? [],
-  )
-  const namesByText = new Map()
-  for (const folder of [...new Set(folders)].sort()) {
-    const file = readdirSync(folder).find((name) => /^licen[cs]e/i.test(name))
-    const text = readFileSync(`${folder}/${file}`, 'utf8')
-    namesByText.set(text, `${namesByText.get(text) ?? ''}${folder.split('node_modules/').at(-1)}\n`)
-  }
-  return Array.from(namesByText, ([text, names]) => `${names}\n${text}`).join('\n')
 }
