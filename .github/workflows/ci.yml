@@ -1,4 +1,5 @@
 # Runs `.ci/run` for each change and `.ci/run release` each night, with each stage in a job of its own.
+# Further jobs audit the shipped packages, and run `npm test` on systems that `.ci/run` lacks.
 name: CI
 
 on:
@@ -52,8 +53,44 @@ jobs:
           persist-credentials: false
       # git refuses a checkout that belongs to another user.
       - run: chown -R root .
-      - if: matrix.stage == 'check' || matrix.stage == 'bench'
+      - if: matrix.stage == 'check' || startsWith(matrix.stage, 'bench')
         uses: mamba-org/setup-micromamba@v2
       - run: .ci/run "$STAGE"
         env:
           STAGE: ${{ matrix.stage }}
+
+  audit:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      # This also builds the package, which lists what it has inlined.
+      - run: npm ci
+      - name: Audit the packages that are installed with Lyre
+        run: npm audit --omit=dev
+      - name: Audit the inlined packages
+        if: ${{ !cancelled() }}
+        run: node tools/build/audit-inlined.mjs
+
+  platform:
+    name: npm test on ${{ matrix.runner }}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-latest, windows-latest, ubuntu-24.04-arm]
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm test
