@@ -1,6 +1,8 @@
 # shellcheck shell=bash disable=SC2154
 # Lyre's speed beside bare sockets, and one short round of each rival, so that the figures of the README can be repeated.
 
+# The published figures come from this version.
+if [[ $stage != *@* ]]; then PATH=$(path_with_node "${node_of[24]}"); fi
 debian gcc libzmq3-dev nats-server mosquitto python3-zmq
 npm_packages tools/bench/rivals
 rivals=net,zeromq,libzmq,zyre,mqtt
@@ -18,6 +20,7 @@ plain 400 npm run bench -- --gate
 bench=(node dist-bench/bench/bench.js)
 plain 200 "${bench[@]}" --case whisper --size 100 --rounds 1 --rival "$rivals"
 plain 300 "${bench[@]}" --case aged,collections,launch --rounds 1 --rival net
-plain 200 "${bench[@]}" feeds --rounds 1 --ms 50 --waiting 1000
+plain 300 "${bench[@]}" --case whisper-freed,roundtrip-freed,roundtrip-sealed,meeting-sealed --size 102400 --rounds 1 --rival libzmq
+plain 300 "${bench[@]}" feeds --rounds 1 --ms 50 --waiting 1000
 plain 200 "${bench[@]}" mqtt --case shouts --rounds 1 --shouts 1
 plain 200 "${bench[@]}" sockets --rounds 1 --percent 1 --case request curve-100 import --rival zeromq pyzmq libzmq

@@ -5,6 +5,7 @@
 
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
+import { addBallast, age, visitSockets } from './aging.ts'
 import { fail, obey, tell } from './contender.ts'
 
 /** The task of one program. Member N listens at the TCP port `port + N`. */
@@ -50,6 +51,8 @@ const [CALLER, LISTENER] = [
   [GREETING, READY],
 ]
 process.on('uncaughtException', fail)
+addBallast()
+await age(visitSockets)
 for (const member of members) {
   const server = createServer({ noDelay: true }, (socket) => exchange(socket, LISTENER, CALLER))
   await once(server.listen(port + member, '127.0.0.1'), 'listening')

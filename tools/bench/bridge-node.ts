@@ -4,7 +4,7 @@ import type { Socket } from 'node:net'
 import { createLyre, type Lyre, type LyreOptions } from 'lyre'
 import { bridgeMqtt, type MqttBridgeOptions } from 'lyre/mqtt'
 import { connect, connectAsync } from 'mqtt'
-import { ageProcess } from './aging.ts'
+import { addBallast, age, ageProcess } from './aging.ts'
 import { fail, obey, tell } from './contender.ts'
 
 /** What a process does. */
@@ -123,7 +123,11 @@ const ROLES = {
 }
 
 process.on('uncaughtException', fail)
-if (task.role !== 'bare') await ageProcess(createLyre)
+// A process with whole sites has a large heap already, whose size is measured.
+if (nodes === 0) addBallast()
+if (task.role === 'bare')
+  await age(async () => (await connectAsync(url, { protocolVersion: 5 })).endAsync())
+else await ageProcess(createLyre)
 obey({
   ...(await ROLES[task.role]()),
   report,

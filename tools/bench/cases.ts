@@ -11,6 +11,7 @@ import {
   idleTrial,
   launchTrial,
   logTrial,
+  meetingTrial,
   memoryTrial,
   roundTripTrial,
   scaleTrial,
@@ -64,6 +65,9 @@ interface Case {
 /** Lyre itself, in the form of a contender. */
 export const OURS = 'lyre'
 const ONE_WAY = 'lyre whisper'
+const OPEN = 'lyre open'
+/** The name that `--lyre` gives to release 0.5, if its folder is named `0.5`. */
+const RELEASE = 'lyre:0.5'
 const RATE: Metric = { unit: 'messages/s', better: 'more' }
 const P50: Metric = { unit: 'p50 us', better: 'less' }
 const P99: Metric = { unit: 'p99 us', better: 'less' }
@@ -74,13 +78,20 @@ const MESH_START: readonly Metric[] = [
 const ALL = ['net', 'zeromq', 'libzmq', 'zenoh', 'zyre', 'mqtt']
 
 const WHISPER: Readonly<Record<number, Readonly<Record<string, number>>>> = {
-  20: { net: 0.6, zeromq: 25, libzmq: 1.2 },
-  100: { net: 0.75, zeromq: 20, libzmq: 1.4, zyre: 60, mqtt: 60 },
-  1024: { net: 1.1, zeromq: 8, libzmq: 2.2 },
+  20: { zeromq: 25, libzmq: 1.2 },
+  100: { zeromq: 20, libzmq: 1.4, zyre: 60, mqtt: 60 },
+  1024: { zeromq: 8, libzmq: 2.2 },
   10240: { zeromq: 2.5, libzmq: 2 },
   102400: { zeromq: 1.3, libzmq: 1 },
-  1048576: { zeromq: 1.1, libzmq: 1 },
+  1048576: { zeromq: 1.1 },
 }
+const SEALED: typeof WHISPER = {
+  100: { libzmq: 2, [ONE_WAY]: 0.6 },
+  1024: { libzmq: 2, [ONE_WAY]: 0.5, [RELEASE]: 1.4 },
+  102400: { [RELEASE]: 2 },
+}
+/** The size of a picture. */
+const LARGE_BYTES = 102_400
 
 function times({ unit }: Metric, ratios: Readonly<Record<string, number>> = {}): Goal[] {
   return Object.entries(ratios).map(([contender, ratio]) => ({ contender, unit, times: ratio }))
@@ -92,6 +103,9 @@ function most(values: Readonly<Record<string, number>>): Goal[] {
 
 const whisper: Case['trial'] = (contestant, bytes) =>
   streamTrial(contestant, { bytes, role: 'send' })
+
+const roundTrip: Case['trial'] = (contestant, bytes) =>
+  roundTripTrial(contestant, { bytes, role: 'ping' })
 
 function shout(listeners: number, rivals: readonly string[]): Case {
   return {
@@ -156,6 +170,15 @@ export const CASES: Readonly<Record<string, Case>> = {
     goals: (bytes) => times(RATE, WHISPER[bytes]),
     trial: whisper,
   },
+  'whisper-freed': {
+    about: 'whisper, and the receiver gives the memory of each message back',
+    sizes: [LARGE_BYTES],
+    rivals: ['net', 'zeromq', 'libzmq'],
+    metrics: [RATE],
+    goals: (bytes) => (bytes === LARGE_BYTES ? times(RATE, { libzmq: 1, [RELEASE]: 1.8 }) : []),
+    trial: (contestant, bytes) => streamTrial(contestant, { bytes, role: 'send', freed: true }),
+    beside: { name: ONE_WAY, trial: whisper },
+  },
   aged: {
     about:
       "whisper: the sender's processor time after peers have come and gone, in that of a new one",
@@ -167,10 +190,10 @@ export const CASES: Readonly<Record<string, Case>> = {
   },
   sealed: {
     about: 'whisper in a sealed network, and libzmq with CURVE',
-    sizes: [100, 1_024],
+    sizes: Object.keys(SEALED).map(Number),
     rivals: ['libzmq'],
     metrics: [RATE],
-    goals: (bytes) => times(RATE, { libzmq: 2, [ONE_WAY]: bytes === 100 ? 0.6 : 0.5 }),
+    goals: (bytes) => times(RATE, SEALED[bytes]),
     trial: (contestant, bytes) => streamTrial(contestant, { bytes, role: 'send', sealed: true }),
     beside: { name: ONE_WAY, trial: whisper },
   },
@@ -180,7 +203,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     rivals: ALL,
     metrics: [P50, P99],
     goals: (bytes) => (bytes === 100 ? times(P50, { net: 0.8, zeromq: 1.7, libzmq: 1 }) : []),
-    trial: (contestant, bytes) => roundTripTrial(contestant, { bytes, role: 'ping' }),
+    trial: roundTrip,
   },
   'roundtrip-loaded': {
     about: `the same, while who answers also sends ${LOAD.perMs} messages of ${LOAD.bytes} octets each ms, to the same`,
@@ -189,6 +212,34 @@ export const CASES: Readonly<Record<string, Case>> = {
     metrics: [P50, P99],
     goals: () => [],
     trial: (contestant, bytes) => roundTripTrial(contestant, { bytes, role: 'ping', loaded: true }),
+  },
+  'roundtrip-freed': {
+    about: 'roundtrip, and both sides give the memory of each message back',
+    sizes: [LARGE_BYTES],
+    rivals: ['net', 'zeromq', 'libzmq'],
+    metrics: [P50, P99],
+    goals: (bytes) => (bytes === LARGE_BYTES ? times(P99, { zeromq: 2 }) : []),
+    trial: (contestant, bytes) => roundTripTrial(contestant, { bytes, role: 'ping', freed: true }),
+    beside: { name: 'lyre roundtrip', trial: roundTrip },
+  },
+  'roundtrip-sealed': {
+    about: 'roundtrip in a sealed network, and libzmq with CURVE',
+    sizes: [100, LARGE_BYTES],
+    rivals: ['libzmq'],
+    metrics: [P50, P99],
+    goals: () => [],
+    trial: (contestant, bytes) => roundTripTrial(contestant, { bytes, role: 'ping', sealed: true }),
+    beside: { name: OPEN, trial: roundTrip },
+  },
+  'meeting-sealed': {
+    about:
+      'two sealed nodes meet: the processor time of both, from the dial until both have entered',
+    sizes: [],
+    rivals: [],
+    metrics: [{ unit: 'cpu ms', better: 'less' }],
+    goals: () => [],
+    trial: (contestant) => meetingTrial(contestant, true),
+    beside: { name: OPEN, trial: (contestant) => meetingTrial(contestant, false) },
   },
   collections: {
     about: `full collections of the side that asks, in ${COLLECTED_TRIPS} round trips`,

@@ -10,7 +10,7 @@
 
 #define WARM_MS 500
 #define COUNT_MS 1000
-#define PING_WARM_MS 500
+#define PING_WARM_MS 2500
 #define PING_MS 1500
 #define STALLED_MS 20000
 #define BREATH_MS 5

@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setImmediate as turn } from 'node:timers/promises'
 import { GCProfiler } from 'node:v8'
+import { addBallast, age } from './aging.ts'
 import { RIVALS } from './paths.ts'
 
 /** The task of one program. */
@@ -36,7 +37,9 @@ export interface Task {
   readonly logged: boolean
   /** Whether the connections are encrypted. Only for Lyre and libzmq. */
   readonly sealed: boolean
-  /** Whether peers come and go before the measurement. Only for Lyre. */
+  /** Whether receivers give the memory of each message back. Only for Lyre; C always does. */
+  readonly freed: boolean
+  /** Whether peers come and go before the measurement. Only for JavaScript. */
   readonly aged: boolean
   /** The build of Lyre. Only for Lyre. */
   readonly lyre: string
@@ -57,6 +60,8 @@ export type Hear = (content: Uint8Array, index: number) => void
 
 /** The functions of one library. */
 export interface Contender {
+  /** A peer comes and goes. Lyre has no such function, because it ages the measured nodes. */
+  visit?(task: Task): Promise<void>
   listen(task: Task, hear: Hear): Promise<readonly End[]>
   /** Resolves once messages can be sent to all ends at the other side. */
   call(task: Task, hear: Hear): Promise<readonly End[]>
@@ -65,8 +70,9 @@ export interface Contender {
 /** The time for which a receiver warms up from its first message, and then counts. */
 const WARM_MS = 500
 const COUNT_MS = 1_000
-/** The number of round trips before the measurement, and its length. */
-const PING_WARM_MS = 500
+/** The warm-up of work that waits for answers. It runs rarely, so V8 takes long to compile it. */
+export const COMPILED_MS = 2_500
+/** How long round trips are measured. */
 const PING_MS = 1_500
 /** The round trips in which full collections are counted. */
 export const COLLECTED_TRIPS = 10_000
@@ -84,6 +90,13 @@ export const LOAD = { bytes: 1_024, perMs: 10 }
 const LOAD_MARK = 0x4c
 const MARK = 0x2a
 
+/** The key of the sealed network, which is no secret. */
+export const NETWORK_KEY = `
+curve
+    public-key = "&[*>0^s10AomVg/aczZ:^g4)@1j1KxUpekySW}W6"
+    secret-key = "[s2}EH{#7{H+OyPvK*Uyzh-Xpy[y]1J]-)+FA]ay"
+`
+
 /** Loads a package of a rival. Those are not installed with the project. */
 export const rivals = createRequire(join(RIVALS, 'package.json'))
 
@@ -91,6 +104,11 @@ export const rivals = createRequire(join(RIVALS, 'package.json'))
 export async function serve(contender: Contender): Promise<void> {
   const task: Task = JSON.parse(process.argv[2] ?? '{}')
   process.on('uncaughtException', fail)
+
+  const { visit } = contender
+  addBallast()
+  if (task.aged && visit !== undefined) await age(() => visit(task))
+
   if (task.role === 'hear') await hear(contender, task)
   else if (task.role === 'echo') await echo(contender, task)
   else if (task.role === 'ping') await ping(contender, task)
@@ -272,8 +290,8 @@ async function ping(contender: Contender, task: Task): Promise<void> {
   const ends = await contender.call(task, (content) => {
     if (content[0] === LOAD_MARK) return
     const now = performance.now()
-    if (now - from > PING_WARM_MS) samples.push((now - sentAt) * 1_000)
-    if (now - from < PING_WARM_MS + PING_MS) next()
+    if (now - from > COMPILED_MS) samples.push((now - sentAt) * 1_000)
+    if (now - from < COMPILED_MS + PING_MS) next()
     else done()
   })
   function next(): void {

@@ -3,6 +3,7 @@
 import { join } from 'node:path'
 import { createLyre } from 'lyre'
 import { openFeed } from 'lyre/feeds'
+import { age, ageProcess } from './aging.ts'
 import { fail, rivals } from './contender.ts'
 
 /** Where a system runs: the port of its broker or of its beacons, and a folder for its files. */
@@ -13,6 +14,8 @@ export interface Place {
 
 /** The two ends of a system. */
 export interface Client {
+  /** Lets connections come and go. */
+  age(place: Place): Promise<void>
   /** @returns a function that resolves when the system has accepted an entry. From now on, entries wait for the reader. */
   openWriter(place: Place): Promise<(entry: Uint8Array) => Promise<unknown>>
   /** @returns a function that begins to read. */
@@ -25,7 +28,7 @@ interface NatsMessage {
   ack(): void
 }
 interface Nats {
-  connect(options: { servers: string }): Promise<unknown>
+  connect(options: { servers: string }): Promise<{ close(): Promise<void> }>
 }
 interface JetStream {
   jetstreamManager(connection: unknown): Promise<{
@@ -66,6 +69,7 @@ async function openNode(name: string, { port, folder }: Place) {
 }
 
 const lyre: Client = {
+  age: () => ageProcess(createLyre),
   async openWriter(place) {
     const feed = await openNode('writer', place)
     return (entry) => feed.append(entry)
@@ -80,10 +84,11 @@ async function connectNats({ port }: Place) {
   const { connect } = rivals('@nats-io/transport-node') as Nats
   const { jetstream, jetstreamManager } = rivals('@nats-io/jetstream') as JetStream
   const connection = await connect({ servers: `127.0.0.1:${port}` })
-  return { client: jetstream(connection), manager: await jetstreamManager(connection) }
+  return { connection, client: jetstream(connection), manager: await jetstreamManager(connection) }
 }
 
 const nats: Client = {
+  age: (place) => age(async () => (await connectNats(place)).connection.close()),
   async openWriter(place) {
     const { client, manager } = await connectNats(place)
     await manager.streams.add({ name: NAME, subjects: [NAME], storage: 'file' })
@@ -112,6 +117,7 @@ async function connectMqtt({ port }: Place, hear?: (entry: Uint8Array) => void) 
 }
 
 const mqtt: Client = {
+  age: (place) => age(async () => (await connectMqtt(place)).endAsync()),
   async openWriter(place) {
     // A broker keeps messages only for a session that has subscribed.
     const session = await connectMqtt(place, () => {})
@@ -121,7 +127,6 @@ const mqtt: Client = {
     return (entry) => client.publishAsync(NAME, entry, { qos: 1 })
   },
   async openReader(place, hear) {
-    rivals('mqtt')
     return () => connectMqtt(place, hear)
   },
 }

@@ -1,8 +1,7 @@
 /** One process of `npm run bench -- feeds`. Its argument is a task as JSON, and it answers with lines of JSON. */
 
-import { createLyre } from 'lyre'
-import { ageProcess } from './aging.ts'
-import { fail, obey, tell } from './contender.ts'
+import { addBallast } from './aging.ts'
+import { COMPILED_MS, fail, obey, tell } from './contender.ts'
 import { CLIENTS, type Place } from './feeds-clients.ts'
 
 /** What a process does. */
@@ -74,7 +73,7 @@ async function measureRate(): Promise<void> {
   }
   // The ends meet, and the code warms up.
   await send()
-  await rateOf(send, task.ms / 2)
+  await rateOf(send, COMPILED_MS)
   tell('rate', { perSecond: await rateOf(send, task.ms) })
 }
 
@@ -101,6 +100,7 @@ process.on('uncaughtException', fail)
 obey({
   memory: () => tell('memory', { rssBytes: process.resourceUsage().maxRSS * 1_024 - idleBytes }),
 })
-if (task.client === 'lyre') await ageProcess(createLyre)
+addBallast()
+await client.age(task)
 const ROLES = { safe: measureRate, read: measureRate, fill: hold, hold, drain }
 await ROLES[task.role]()

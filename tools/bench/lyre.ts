@@ -8,28 +8,51 @@ import { type AddressInfo, createServer } from 'node:net'
 import { pathToFileURL } from 'node:url'
 import type { Lyre, Peer } from 'lyre'
 import { ageNode } from './aging.ts'
-import { type Contender, type End, fail, type Hear, serve, type Task } from './contender.ts'
+import {
+  type Contender,
+  type End,
+  fail,
+  type Hear,
+  NETWORK_KEY,
+  serve,
+  type Task,
+} from './contender.ts'
 
 const GROUP = 'BENCH'
 const FOUND_MS = 60_000
-/** The key of the sealed network, which is no secret. */
-const NETWORK_KEY = `
-curve
-    public-key = "&[*>0^s10AomVg/aczZ:^g4)@1j1KxUpekySW}W6"
-    secret-key = "[s2}EH{#7{H+OyPvK*Uyzh-Xpy[y]1J]-)+FA]ay"
-`
+
+function load({ lyre }: Task): Promise<typeof import('lyre')> {
+  return import(pathToFileURL(lyre).href)
+}
+
+/** Makes a function give the memory of its content back afterwards, if the task asks for that. */
+async function freeing<Rest extends unknown[], Result>(
+  task: Task,
+  use: (content: Uint8Array, ...rest: Rest) => Result,
+): Promise<typeof use> {
+  const { freeContent } = await load(task)
+  // Older builds lack the function, and leave the memory to the collector.
+  if (!task.freed || freeContent === undefined) return use
+  return (content, ...rest) => {
+    const result = use(content, ...rest)
+    freeContent(content)
+    return result
+  }
+}
 
 async function open(task: Task, index: number, hear: Hear): Promise<Lyre> {
-  const { lyre: folder, port, role, logged, sealed } = task
-  const { createLyre }: typeof import('lyre') = await import(pathToFileURL(folder).href)
+  const { port, role, logged, sealed } = task
+  const { createLyre } = await load(task)
   const lyre = createLyre({
     interface: '127.0.0.1',
     beaconPort: port + index,
     ...(sealed && { networkKey: NETWORK_KEY }),
     ...(logged && role === 'hear' && { headers: { 'X-ZRELOG': await collect() } }),
   })
-  lyre.on('whisper', ({ content }) => hear(content[0] as Uint8Array, index))
-  lyre.on('shout', ({ content }) => hear(content[0] as Uint8Array, index))
+  // An echo needs the content until it has sent it.
+  const consume = role === 'echo' ? hear : await freeing(task, hear)
+  lyre.on('whisper', ({ content }) => consume(content[0] as Uint8Array, index))
+  lyre.on('shout', ({ content }) => consume(content[0] as Uint8Array, index))
   await lyre.start()
   return lyre
 }
@@ -104,17 +127,19 @@ function shouter(lyre: Lyre, count: number): End['send'] {
 
 const contender: Contender = {
   listen: async (task, hear) =>
-    (await openAll(task, hear)).map((lyre) => {
-      lyre.join(GROUP)
-      let send: End['send'] | undefined
-      lyre.on('enter', ({ peer }) => {
-        send = whisperer(lyre, peer)
-      })
-      return {
-        address: `${lyre.uuid} ${lyre.endpoint}`,
-        send: (content: Uint8Array) => send?.(content),
-      }
-    }),
+    Promise.all(
+      (await openAll(task, hear)).map(async (lyre) => {
+        lyre.join(GROUP)
+        let send: End['send'] | undefined
+        lyre.on('enter', ({ peer }) => {
+          send = whisperer(lyre, peer)
+        })
+        return {
+          address: `${lyre.uuid} ${lyre.endpoint}`,
+          send: await freeing(task, (content) => send?.(content)),
+        }
+      }),
+    ),
   call: async (task, hear) =>
     Promise.all(
       (await openAll(task, hear)).map(async (lyre) => {

@@ -6,11 +6,13 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { pathToFileURL } from 'node:url'
+import { addBallast, age } from './aging.ts'
 import { type Contender, type End, type Hear, obey, rivals, serve, tell } from './contender.ts'
 
 /** The parts of the packages that we use. They are not installed with the project. */
 interface Client {
   on(event: 'message', handler: (topic: string, payload: Buffer) => void): void
+  endAsync(): Promise<void>
   subscribeAsync(topic: string): Promise<unknown>
   publishAsync(topic: string, payload: Uint8Array): Promise<unknown>
 }
@@ -24,14 +26,23 @@ interface AedesModule {
 const THERE = 'bench/there'
 const BACK = 'bench/back'
 
+async function visit(url: string): Promise<void> {
+  const client = await (rivals('mqtt') as Mqtt).connectAsync(url)
+  await client.endAsync()
+}
+
 async function serveBroker(): Promise<void> {
   const { Aedes }: AedesModule = await import(pathToFileURL(rivals.resolve('aedes')).href)
   const broker = await Aedes.createBroker()
   const server = createServer({ noDelay: true }, (socket) => broker.handle(socket))
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
+
+  const url = `mqtt://127.0.0.1:${(server.address() as AddressInfo).port}`
+  addBallast()
+  await age(() => visit(url))
   obey({})
-  tell('ready', { addresses: [`mqtt://127.0.0.1:${(server.address() as AddressInfo).port}`] })
+  tell('ready', { addresses: [url] })
 }
 
 async function open(
@@ -48,6 +59,7 @@ async function open(
 }
 
 const contender: Contender = {
+  visit: ({ broker }) => visit(broker),
   listen: ({ count, broker }, hear) =>
     Promise.all(
       Array.from({ length: count }, (_, index) =>

@@ -7,6 +7,7 @@
 
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { visitSockets } from './aging.ts'
 import { type Contender, type End, type Hear, serve } from './contender.ts'
 
 const CHUNK_BYTES = 65_536
@@ -141,6 +142,7 @@ async function call(address: string, hear: Hear, index: number): Promise<End> {
 }
 
 const contender: Contender = {
+  visit: visitSockets,
   listen: ({ count }, hear) =>
     Promise.all(Array.from({ length: count }, (_, index) => listen(hear, index))),
   call: ({ count, addresses: [address = ''] }, hear) =>

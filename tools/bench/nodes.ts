@@ -8,7 +8,7 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { pathToFileURL } from 'node:url'
 import type { Lyre } from 'lyre'
-import { ageNode, ageProcess } from './aging.ts'
+import { addBallast, age, ageNode, ageProcess, visitSockets } from './aging.ts'
 import { fail, obey, sleep, tell } from './contender.ts'
 
 /** The task of one program. */
@@ -30,6 +30,7 @@ const IDLE_MS = 10_000
 
 const task: NodesTask = JSON.parse(process.argv[2] ?? '{}')
 process.on('uncaughtException', fail)
+addBallast()
 if (task.role === 'start') await start()
 else if (task.role === 'rest') await rest()
 else await bare()
@@ -75,6 +76,8 @@ async function rest(): Promise<void> {
 
 /** Each accepted connection names an endpoint, to which another connection is opened. */
 async function bare(): Promise<void> {
+  await age(visitSockets)
+
   const sockets: Socket[] = []
   const count = () => sockets.length / 2
   const server = createServer({ noDelay: true }, (socket) => {

@@ -6,7 +6,7 @@
 import { once } from 'node:events'
 import { createRequire } from 'node:module'
 import { parentPort, Worker } from 'node:worker_threads'
-import { age } from './aging.ts'
+import { addBallast, age } from './aging.ts'
 import { fail, obey, tell } from './contender.ts'
 import { argumentsOf, taskOf } from './sockets-task.ts'
 
@@ -118,6 +118,7 @@ async function start(): Promise<{ run: Run; addresses?: string[] }> {
   return { run: task.role === 'push' ? push(socket) : request(socket) }
 }
 
+addBallast()
 await age(visit)
 const { run, addresses } = await start()
 if (parentPort === null) {

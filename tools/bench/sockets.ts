@@ -7,6 +7,7 @@
 import { join } from 'node:path'
 import { Command, Option } from 'commander'
 import { curveKeyPair } from 'lyre/zeromq'
+import { COMPILED_MS } from './contender.ts'
 import { type Figures, mediansOf, parseCount, rounded } from './figures.ts'
 import { programPath, ROOT } from './paths.ts'
 import { type Program, withPrograms } from './program.ts'
@@ -17,7 +18,7 @@ interface Traffic {
   /** The program that binds comes first. */
   readonly roles: readonly Role[]
   readonly bytes: number
-  /** The messages that warm up, and again those that count. */
+  /** The messages that count. The warm-up has batches of the same size. */
   readonly count: number
   readonly isEncrypted?: boolean
 }
@@ -79,7 +80,10 @@ function measureTraffic(name: string, traffic: Traffic, library: Library): Promi
       address = (await program.told('ready')).addresses?.[0] ?? ''
       programs.push(program)
     }
-    await askAll(programs, 'run', 'done', count)
+
+    const warmAt = performance.now() + COMPILED_MS
+    while (performance.now() < warmAt) await askAll(programs, 'run', 'done', count)
+
     const beforeMs = await usedMsOf(programs)
     const { p50Us } = (await askAll(programs, 'run', 'done', count)).at(-1) ?? {}
     const costUs = (((await usedMsOf(programs)) - beforeMs) * 1_000) / count

@@ -11,6 +11,7 @@ import type { BareMeshTask } from './bare-mesh.ts'
 import type { Task } from './contender.ts'
 import type { CrowdTask } from './crowd.ts'
 import { mediansOf } from './figures.ts'
+import type { MeetingTask } from './meeting.ts'
 import type { NodesTask } from './nodes.ts'
 import { programPath, RIVALS, ROOT } from './paths.ts'
 import { type Line, type Program, withPrograms } from './program.ts'
@@ -172,6 +173,7 @@ export interface Scene {
   readonly callers?: number
   readonly loaded?: boolean
   readonly sealed?: boolean
+  readonly freed?: boolean
   /** Default: true. */
   readonly aged?: boolean
 }
@@ -275,6 +277,15 @@ export function startTrial({ lyre }: Contestant, total: number): Promise<Values>
   })
 }
 
+/** The processor time in which two nodes meet, for both together. */
+export function meetingTrial({ lyre = '' }: Contestant, sealed: boolean): Promise<Values> {
+  return withPrograms(async (start) => {
+    const task: MeetingTask = { lyre, sealed }
+    const { cpuMs } = await start('the two nodes', node('meeting', task)).told('met')
+    return { 'cpu ms': Number(cpuMs) }
+  })
+}
+
 /** Measures in the simulator, by unit: a full mesh of this many nodes, or a node in this many groups. */
 export function scaleTrial(
   { lyre = '' }: Contestant,
@@ -360,13 +371,22 @@ type Start = (name: string, command: readonly string[]) => Program
 
 async function open(
   contestant: Contestant,
-  { bytes, role, listeners = 1, callers = 1, loaded = false, sealed = false, aged = true }: Scene,
+  {
+    bytes,
+    role,
+    listeners = 1,
+    callers = 1,
+    loaded = false,
+    sealed = false,
+    freed = false,
+    aged = true,
+  }: Scene,
   start: Start,
 ): Promise<{ readonly listener: Program; readonly caller: Program }> {
   const { name } = contestant
   const broker = await openBroker(contestant, start)
   const logged = role === 'log'
-  const common = { bytes, loaded, sealed, aged, logged, broker, lyre: '', addresses: [] }
+  const common = { bytes, loaded, sealed, freed, aged, logged, broker, lyre: '', addresses: [] }
   const port = freePorts()
   const listener = start(
     `the receiver of ${name}`,

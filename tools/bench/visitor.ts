@@ -1,19 +1,9 @@
 /** The peers that age a node: at each `come` a new node meets it, and at `go` that node stops. */
 
 import { pathToFileURL } from 'node:url'
-import type { Lyre, LyreOptions } from 'lyre'
+import type { Lyre } from 'lyre'
+import type { VisitorTask } from './aging.ts'
 import { fail, obey, tell } from './contender.ts'
-
-/** The task of the program. */
-export interface VisitorTask {
-  readonly host: { readonly uuid: string; readonly endpoint: string }
-  /** The main entry of the build. Default: that of this checkout. */
-  readonly lyre?: string
-  /** What a visitor needs to reach the host, such as a key. */
-  readonly options?: LyreOptions
-  /** Whether a visitor offers the service `visit`, and calls that of the host. */
-  readonly hasCalls?: boolean
-}
 
 /** The service `visit`. */
 export interface Visit {

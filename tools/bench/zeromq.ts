@@ -11,6 +11,8 @@ interface Socket extends AsyncIterable<readonly Buffer[]> {
   readonly lastEndpoint: string | null
   bind(address: string): Promise<void>
   connect(address: string): void
+  close(): void
+  receive(): Promise<unknown>
   send(frames: readonly Uint8Array[]): Promise<void>
 }
 interface Zeromq {
@@ -48,7 +50,18 @@ async function call(address: string, hear: Hear, index: number): Promise<End> {
   return { address: '', send: (content) => dealer.send([header, content]) }
 }
 
+async function visit(): Promise<void> {
+  const router = new Router()
+  const dealer = new Dealer()
+  await router.bind('tcp://127.0.0.1:*')
+  dealer.connect(router.lastEndpoint ?? '')
+  await Promise.all([dealer.send([header]), router.receive()])
+  dealer.close()
+  router.close()
+}
+
 const contender: Contender = {
+  visit,
   listen: ({ count }, hear) =>
     Promise.all(Array.from({ length: count }, (_, index) => listen(hear, index))),
   call: ({ count, addresses: [address = ''] }, hear) =>

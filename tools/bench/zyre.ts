@@ -9,11 +9,13 @@ import { type Contender, type End, fail, type Hear, rivals, serve, type Task } f
 /** The parts of the package that we use. It is not installed with the project. */
 interface Zyre {
   start(): Promise<unknown>
+  stop(): Promise<unknown>
   setEncoding(encoding: null): void
   getIdentity(): string
   join(group: string): void
   whisper(uuid: string, content: Uint8Array): void
   shout(group: string, content: Uint8Array): void
+  on(event: 'connect', handler: () => void): void
   on(event: 'join', handler: (uuid: string, name: string, group: string) => void): void
   on(
     event: 'whisper' | 'shout',
@@ -42,6 +44,8 @@ const WINDOW_BYTES = 16 * 2 ** 20
 const FOUND_MS = 60_000
 /** zyre.js looks for a free port and binds it later, so nodes that start together get different first ports. */
 const INBOX_OFFSET = 200
+/** Visitors have ports of their own, so that they meet no measured node. */
+const VISIT_OFFSET = 400
 
 /** How many messages a sender may be ahead of the slowest receiver, and how often receivers acknowledge. */
 function windowOf(bytes: number): { readonly size: number; readonly every: number } {
@@ -130,7 +134,17 @@ async function each(count: number, start: (index: number) => Promise<End>): Prom
   return ends
 }
 
+async function visit(task: Task): Promise<void> {
+  const port = task.port + VISIT_OFFSET
+  const nodes = [await open(port, port, 0), await open(port, port, 1)]
+  const met = nodes.map((node) => new Promise<void>((resolve) => node.on('connect', resolve)))
+  for (const node of nodes) await node.start()
+  await Promise.all(met)
+  for (const node of nodes) await node.stop()
+}
+
 const contender: Contender = {
+  visit,
   listen: (task, hear) => each(task.count, (index) => listen(task, index, hear)),
   call: (task, hear) => each(task.count, (index) => call(task, index, hear)),
 }
