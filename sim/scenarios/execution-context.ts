@@ -8,6 +8,7 @@ import { UsageError } from '../../src/errors.ts'
 import type { Random } from '../world/random.ts'
 import type { BegunAction } from './actions/action-log.ts'
 import type { Variables } from './actions/descriptions.ts'
+import type { JobTracker } from './jobs/job-tracker.ts'
 import { Ticks } from './next-tick-queue.ts'
 import { userSite } from './stack-traces.ts'
 import type { TimeZone } from './time/zone.ts'
@@ -19,6 +20,7 @@ export type RealmClock = Omit<NodeClock, 'bootId'>
 export interface RealmHandlers {
   /** The initial time zone of each realm. Undefined if realms use the real zone and it has no IANA name. */
   readonly zone: TimeZone | undefined
+  readonly jobs: JobTracker
   threw(realm: Realm, error: unknown): void
   /** Ends the run because of a mistake in the scenario that does not depend on the faults. */
   refuse(error: UsageError): void

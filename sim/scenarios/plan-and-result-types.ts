@@ -110,6 +110,24 @@ export interface UnfinishedWork {
   readonly isAwaited: boolean
 }
 
+/** A timer of a program whose work no run has reached. */
+export interface UnreachedTimer {
+  readonly program: string
+  /** The lines of the user that set it, the innermost first. */
+  readonly sites: readonly string[]
+  /**
+   * `waiting`: it was due after the end of each run. `polling`: it fires and looks at the clock,
+   * but no run is known to have crossed the time that it waits for.
+   */
+  readonly kind: 'waiting' | 'polling'
+  readonly delayMs: number
+}
+
+/** A timer of a program in one run. */
+export interface TimerResult extends UnreachedTimer {
+  readonly hasRun: boolean
+}
+
 /** The result of one run. */
 export interface ScenarioVerdict {
   /** `stopped`: the run ended early, without a failure. */
@@ -131,6 +149,8 @@ export interface ScenarioVerdict {
   readonly warnings: readonly string[]
   /** A tip on how the scenario could cover more of its programs' code. It is not a warning, because nothing is wrong. */
   readonly hint?: string
+  /** The timers of the programs. Missing unless the run has passed. */
+  readonly timers?: readonly TimerResult[]
   /** Missing if all programs are functions. */
   readonly hasFiles?: true
   /** The calls whose random numbers the seed does not decide, each as a sentence. Missing if there were none. */

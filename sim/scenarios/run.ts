@@ -25,6 +25,12 @@ import {
 } from './disk-triggered-crashes.ts'
 import { outside, Realm, type RealmClock, type RealmHandlers } from './execution-context.ts'
 import { spare } from './fault-exemptions.ts'
+import { aimFaults, drawAim, hasClockFaults, isSeedOfJobs } from './jobs/aim.ts'
+import type { Job } from './jobs/job.ts'
+import type { JobTimes } from './jobs/job-times.ts'
+import { JobTracker } from './jobs/job-tracker.ts'
+import { PROBE_START, probeJobs } from './jobs/probe.ts'
+import { timerResults } from './jobs/reached.ts'
 import { Machines } from './machines.ts'
 import { Outages } from './outages.ts'
 import type {
@@ -35,14 +41,14 @@ import type {
   ScenarioVerdict,
   ScenarioWatch,
 } from './plan-and-result-types.ts'
-import type { SharedByCopies } from './program-instance.ts'
+import type { CopySettings, SharedByCopies } from './program-instance.ts'
 import { describeRealIo, watchRealIo } from './real-io-detector.ts'
 import { Reporter } from './reporter.ts'
 import type { Scenario, ScenarioOptions } from './scenario.ts'
 import { ScenarioDefinition } from './scenario-definition.ts'
 import { Internet } from './simulated-fetch.ts'
 import { describeError, userSite, userStack } from './stack-traces.ts'
-import { planTime, readTime, spareMoment } from './time/start.ts'
+import { isRandomTime, planTime, readTime, spareMoment } from './time/start.ts'
 import type { TimeZone } from './time/zone.ts'
 import { installVirtualGlobals } from './virtual-globals.ts'
 
@@ -65,17 +71,51 @@ const FULL_MS_MIN = 20_000
 /** The time from the last start to the measurement. */
 const SETTLE_MS = 30_000
 
+type PlanOptions = Omit<ScenarioOptions, 'time'> & {
+  readonly seed: number
+  readonly capacity?: CapacityTrial
+}
+
+/** The results of probes, by their scenarios and their lengths. */
+const probes = new WeakMap<Scenario, Map<number, readonly JobTimes[]>>()
+
+/**
+ * Finds the times of the scheduled jobs, if the seed needs them. The probe is the same for all
+ * seeds, so a seed has the same plan alone and in a sweep.
+ */
+export async function probeScenario(
+  scenario: Scenario,
+  options: PlanOptions,
+  progress?: ScenarioWatch['progress'],
+): Promise<readonly JobTimes[]> {
+  const { time } = scenario.options
+  if (!isRandomTime(time) || !isSeedOfJobs(options.seed) || options.capacity) return []
+  const { stormMs, calmMs } = durationsOf(scenario, options)
+  const ms = Math.min(stormMs || calmMs, STORM_MS)
+  const known = probes.get(scenario) ?? new Map<number, readonly JobTimes[]>()
+  probes.set(scenario, known)
+
+  const probe = (): Promise<JobTimes[]> => {
+    const start = planTime({ zone: Object(time).zone, start: PROBE_START }, 0, 0)
+    const plan = { seed: 0, stormMs: ms, calmMs: 0, schedule: [], time: start }
+    const watch = { progress: () => progress?.({ virtualMs: 0, ofMs: stormMs + calmMs }) }
+    return new ScenarioRun(scenario, plan, watch).probe()
+  }
+  const probed = known.get(ms) ?? (await outside(probe))
+  known.set(ms, probed)
+  return probed
+}
+
 /**
  * Draws the plan of a run from its seed.
  * @param options these replace the options of the scenario.
+ * @param probed the result of probeScenario().
  * @throws UsageError if an option or the scenario is wrong.
  */
 export function planScenario(
   scenario: Scenario,
-  options: Omit<ScenarioOptions, 'time'> & {
-    readonly seed: number
-    readonly capacity?: CapacityTrial
-  },
+  options: PlanOptions,
+  probed: readonly JobTimes[] = [],
 ): ScenarioPlan {
   refuseUnknownOptions('a run', options, {
     seed: true,
@@ -88,15 +128,13 @@ export function planScenario(
   })
   const { seed, capacity } = options
   const faults = options.faults ?? scenario.options.faults ?? SCENARIO_FAULTS
-  const stormMs = options.stormMs ?? scenario.options.stormMs ?? STORM_MS
-  const calmMs = options.calmMs ?? scenario.options.calmMs ?? CALM_MS
   if (typeof faults !== 'string') {
     throw new UsageError(
       `faults has to be a string such as 'crash,partition', not ${String(faults)}`,
     )
   }
   const strict = checkType('strict', options.strict ?? scenario.options.strict, 'boolean')
-  checkDurations({ stormMs, calmMs })
+  const { stormMs, calmMs } = durationsOf(scenario, options)
   const plan = {
     seed,
     stormMs,
@@ -118,12 +156,24 @@ export function planScenario(
     ms: stormMs,
   })
   const drawn = addDiskTriggeredCrashes(timed, machines.names, random.fork('ambushes'))
-  const schedule = spareMoment(drawn, scenario.options.time, seed, stormMs)
+
+  const mayFireEarly = ({ copies }: JobTimes): boolean =>
+    hasClockFaults(faults) && !copies.some((name) => machines.spared.get(name)?.includes('clock'))
+  const aim = drawAim(probed, { seed, time: plan.time, busyMs: stormMs || calmMs, mayFireEarly })
+  const schedule = aim
+    ? aimFaults(drawn, aim)
+    : spareMoment(drawn, scenario.options.time, seed, stormMs)
   const aimed = machines.aim(schedule, random.fork('processes'))
-  return { ...plan, schedule: spare(aimed, machines.spared, machines.names) }
+  return {
+    ...plan,
+    time: aim?.time ?? plan.time,
+    schedule: spare(aimed, machines.spared, machines.names),
+  }
 }
 
 interface RunOptions {
+  /** The result of probeScenario(). */
+  readonly probed?: readonly JobTimes[]
   /** The virtual time at which to stop early. */
   readonly untilMs?: number
   /** Called when the faults begin. Lyre's own tests use it to inject faults that a schedule cannot express. */
@@ -162,6 +212,11 @@ class ScenarioRun {
   readonly #warnings = new Map<string, string>()
   readonly #realRandomness = new Map<string, string>()
   readonly #crashLosses = new CrashLosses()
+  readonly #jobs = new JobTracker()
+  /** How often programs have printed, sent a request or called a mock. */
+  #effectCount = 0
+  /** Takes the failures of a probe, which go unreported and do not end it. */
+  #divert: ((broken: Broken) => void) | undefined
   /** Real work for which virtual time waits. */
   #held: { readonly work: Promise<unknown>; readonly done: () => void }[] = []
   /** Whether code of a program may have run since the checks were evaluated. */
@@ -213,24 +268,70 @@ class ScenarioRun {
     return [...this.#definition.copies.values()]
   }
 
-  async play({ untilMs = Number.POSITIVE_INFINITY, begin }: RunOptions): Promise<ScenarioVerdict> {
-    const { schedule, calmMs } = this.#plan
+  play({
+    untilMs = Number.POSITIVE_INFINITY,
+    begin,
+    probed = [],
+  }: RunOptions): Promise<ScenarioVerdict> {
+    return this.#withPrograms(async () => {
+      if (!this.#isOver) this.#beginFaults()
+      begin?.(this.#simulation)
+      const endAt = this.#calmAt + this.#plan.calmMs
+      await this.#pass(Math.min(endAt, untilMs))
+      if (untilMs >= endAt) await this.#finish(endAt + GRACE_MS)
+      if (this.#refusal !== undefined) throw this.#refusal
+      return this.#verdict(untilMs < endAt, probed)
+    })
+  }
+
+  /** Lets the programs set their timers, and finds out when these do their work. */
+  probe(): Promise<JobTimes[]> {
+    const simulation = this.#simulation
+    let failure: string | undefined
+    this.#divert = ({ check }) => {
+      failure ??= check
+    }
+    const takeFailure = (): string | undefined => {
+      this.#runChecks()
+      const taken = failure
+      failure = undefined
+      return taken
+    }
+
+    return this.#withPrograms(async () => {
+      await this.#pass(this.#calmAt)
+      return await probeJobs({
+        simulation,
+        tracker: this.#jobs,
+        copyOf: (job) => this.#copyOf(job),
+        namesOf: (program) =>
+          this.copies
+            .filter(({ settings }) => settings.program === program)
+            .map(({ name }) => name),
+        pass: (ms, isDone) => this.#pass(simulation.now + ms, isDone),
+        takeFailure,
+        effectCount: () => this.#effectCount,
+        progress: () => this.#reporter.progress(0),
+      })
+    })
+  }
+
+  #copyOf({ realm }: Job): Omit<CopySettings, 'main'> | undefined {
+    return this.#definition.copies.get(realm.name)?.settings
+  }
+
+  /** Starts the programs, and ends them after `work`. */
+  async #withPrograms<Result>(work: () => Promise<Result>): Promise<Result> {
     const unwatch = watchRealIo()
     try {
-      checkSchedule(schedule, this.machines.targets)
+      checkSchedule(this.#plan.schedule, this.machines.targets)
       await this.#definition.load()
       const { admission } = this.#shared
       if (admission.isWanted) await admission.install(this.machines.names)
       if (this.#plan.capacity !== undefined) await this.#playTrial()
       else for (const copy of this.copies) copy.start()
       await turn()
-      if (!this.#isOver) this.#beginFaults()
-      begin?.(this.#simulation)
-      const endAt = this.#calmAt + calmMs
-      await this.#pass(Math.min(endAt, untilMs))
-      if (untilMs >= endAt) await this.#finish(endAt + GRACE_MS)
-      if (this.#refusal !== undefined) throw this.#refusal
-      return this.#verdict(untilMs < endAt)
+      return await work()
     } finally {
       unwatch()
       this.#reporter.end(this.#failure)
@@ -372,6 +473,10 @@ class ScenarioRun {
 
   #fail(broken: Broken | undefined): void {
     if (broken === undefined || this.#failure !== undefined) return
+    if (this.#divert !== undefined) {
+      this.#divert(broken)
+      return
+    }
     // The function of the scenario can throw before `#definition` is assigned.
     const problems = this.#definition?.problems() ?? []
     const deaths = this.#crashLosses.harmful
@@ -393,6 +498,7 @@ class ScenarioRun {
     const programOf = (name: string) => this.#definition?.copies.get(name)?.settings.program ?? name
     return {
       zone,
+      jobs: this.#jobs,
       threw: ({ name }, error) => {
         const program = this.#definition.copies.get(name)?.settings.program
         const stack = userStack(error)
@@ -411,6 +517,7 @@ class ScenarioRun {
         // Report misspelt options as warnings of the run, because a sweep hides what programs print.
         if (isOptionWarning(text)) this.#warnings.set(text, text.trimEnd())
         if (/\n\s+at /.test(text)) this.#printed = { at: this.#simulation.now, name, text }
+        this.#effectCount++
         this.#reporter.print(name, text)
       },
       note: ({ name }, describe) => this.#reporter.record(() => `${name} ${describe()}`),
@@ -436,7 +543,10 @@ class ScenarioRun {
         return servers && this.#internet.fetch(realm, servers, ...call)
       },
       begin: ({ name }, ...work) => this.#crashLosses.workOf(name).add(...work),
-      act: ({ name }, action) => this.#reporter.actions.add(name, action),
+      act: ({ name }, action) => {
+        this.#effectCount++
+        this.#reporter.actions.add(name, action)
+      },
       hold: (work, done) => this.#held.push({ work, done }),
     }
   }
@@ -444,16 +554,19 @@ class ScenarioRun {
   #faultTarget(): FaultTarget {
     return {
       ...this.machines.faultTarget(this.#shared),
+      fireEarly: (name, delayMs) => this.#jobs.fireEarly(name, delayMs),
       disturbRequests: (fault) => this.#internet.disturb(fault),
     }
   }
 
-  #verdict(isStopped: boolean): ScenarioVerdict {
+  #verdict(isStopped: boolean, probed: readonly JobTimes[]): ScenarioVerdict {
     const simulation = this.#simulation
     const { checks, copies } = this.#definition
     const failure = this.#failure
     const realRandomness = [...this.#realRandomness.values()]
     const isPassed = failure === undefined && !isStopped && this.#plan.capacity === undefined
+    const programOf = (job: Job) => this.#copyOf(job)?.program
+    const end = { virtualMs: simulation.now, probed, programOf }
     return {
       verdict: failure !== undefined ? 'failed' : isStopped ? 'stopped' : 'passed',
       seed: this.#plan.seed,
@@ -469,6 +582,7 @@ class ScenarioRun {
       ...(this.#hint !== undefined && { hint: this.#hint }),
       ...(this.#definition.hasFiles && { hasFiles: true }),
       ...(realRandomness.length > 0 && { realRandomness }),
+      ...(isPassed && { timers: timerResults(this.#jobs.jobs, end) }),
       played: this.#played,
       plan: this.#plan,
     }
@@ -484,6 +598,16 @@ function drawStarts(count: number, random: Random): number[] {
     )
   }
   return startsAt
+}
+
+function durationsOf(
+  scenario: Scenario,
+  options: PlanOptions,
+): Pick<ScenarioPlan, 'stormMs' | 'calmMs'> {
+  const stormMs = options.stormMs ?? scenario.options.stormMs ?? STORM_MS
+  const calmMs = options.calmMs ?? scenario.options.calmMs ?? CALM_MS
+  checkDurations({ stormMs, calmMs })
+  return { stormMs, calmMs }
 }
 
 function checkDurations(plan: Pick<ScenarioPlan, 'stormMs' | 'calmMs'>): void {

@@ -25,8 +25,9 @@ export interface ScenarioOptions<List extends string = string> {
   /** Whether real files, sockets and other real I/O end the run with an error, in place of a warning. Default: false. */
   readonly strict?: boolean | undefined
   /**
-   * With `'random'`, the seed picks the date and the time of day, mostly just before a full hour. An object can fix the start or the
-   * time zone. Default: each run begins on 1 January 2026 at 00:00 UTC, in the time zone of the simulator.
+   * With `'random'`, the seed picks the date and the time of day, mostly just before a full hour or
+   * a scheduled job. An object can fix the start or the time zone. Default: each run begins on 1
+   * January 2026 at 00:00 UTC, in the time zone of the simulator.
    */
   readonly time?: ScenarioTime | undefined
 }

@@ -76,6 +76,11 @@ export function beginsAtUser({ stack }: { readonly stack?: unknown }): boolean {
   return isOfUser(framesOf(stack)[0] ?? '')
 }
 
+/** Whether the innermost frame outside of Node.js and Lyre is code of a package. */
+export function isInPackage({ stack }: { readonly stack?: unknown }): boolean {
+  return framesOf(stack).find(isOfUser)?.includes('node_modules') === true
+}
+
 /** Raises Error.stackTraceLimit, so that stacks reach the user's code. @returns a function that restores the limit. */
 export function deepenStacks(): () => void {
   const before = Error.stackTraceLimit

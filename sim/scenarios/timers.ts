@@ -3,6 +3,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import type { TimerOptions } from 'node:timers'
 import type { Realm } from './execution-context.ts'
+import type { Job } from './jobs/job.ts'
 
 const DELAY_MS_MAX = 2 ** 31 - 1
 
@@ -18,6 +19,10 @@ export class Timeout {
   readonly #repeats: boolean
   /** Carries the program's own AsyncLocalStorage to the callback. */
   readonly #resource = new AsyncResource('Timeout', { requireManualDestroy: true })
+  /** The program's own function. Undefined for a sleep. */
+  readonly #given: unknown
+  readonly #isJob: boolean
+  #job: Job | undefined
   #cancel: (() => void) | undefined
   /** A generation counter to ignore stale callbacks, because a callback that came due during a pause can no longer be cancelled. */
   #setCount = 0
@@ -25,10 +30,19 @@ export class Timeout {
   #hasRef = true
   #isClosed = false
 
-  constructor(realm: Realm, kind: 'timeout' | 'interval' | 'immediate', act: () => void, ms = 1) {
+  /** @param kind a `deadline` is a timeout that cannot be cancelled, and is not meant to matter. */
+  constructor(
+    realm: Realm,
+    kind: 'timeout' | 'deadline' | 'interval' | 'immediate',
+    act: () => void,
+    ms = 1,
+    given?: unknown,
+  ) {
     const delayMs = ms * 1
     this.#realm = realm
     this.#callback = act
+    this.#given = given
+    this.#isJob = kind !== 'deadline'
     this.#repeats = kind === 'interval'
     if (kind !== 'immediate') {
       this.#delayMs = delayMs >= 1 && delayMs <= DELAY_MS_MAX ? Math.trunc(delayMs) : 1
@@ -68,7 +82,7 @@ export class Timeout {
     this.#cancel?.()
     // An immediate waits until the promises of earlier callbacks have resolved, also after a pause.
     if (this.#delayMs === undefined) clock.defer(fire)
-    else this.#cancel = clock.schedule(this.#delayMs, () => clock.defer(fire))
+    else this.#cancel = this.#set(this.#delayMs, fire)
     if (this.#number !== undefined) numbered.get(this.#realm)?.timers.set(this.#number, this)
     return this
   }
@@ -91,6 +105,24 @@ export class Timeout {
     this.#number ??= -++known.count
     if (!this.#isClosed) known.timers.set(this.#number, this)
     return this.#number
+  }
+
+  /** @returns a function that cancels the timer. */
+  #set(delayMs: number, fire: () => void): () => void {
+    const { clock, handlers } = this.#realm
+    const start = (due: () => void) => clock.schedule(delayMs, () => clock.defer(due))
+    if (!this.#isJob) return start(fire)
+
+    const { job, cancel } = handlers.jobs.set(this.#realm, {
+      delayMs,
+      callback: this.#given,
+      repeats: this.#repeats,
+      job: this.#job,
+      start,
+      fire,
+    })
+    this.#job = job
+    return cancel
   }
 
   #fire(): void {

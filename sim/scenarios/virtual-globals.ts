@@ -13,10 +13,11 @@ import zlib from 'node:zlib'
 import { findCallersWith } from '../../src/base/socket-node.ts'
 import { watchWorkWith } from '../../src/base/work-observer.ts'
 import { currentRealm, outside, type Realm } from './execution-context.ts'
+import { trackNodeTimers } from './jobs/node-timers.ts'
 import { replaceRareClocks } from './other-time-apis.ts'
 import { replaceKeys } from './seeded-crypto-keys.ts'
 import type { FetchArguments } from './simulated-fetch.ts'
-import { noteDate, replaceLocalTime, withoutLocalTime } from './time/local-time.ts'
+import { noteDate, noteReading, replaceLocalTime, withoutLocalTime } from './time/local-time.ts'
 import { Timeout, ticks, wait } from './timers.ts'
 import { replaceCompilers } from './web-assembly.ts'
 
@@ -39,6 +40,7 @@ export function installVirtualGlobals(): void {
   isInstalled = true
   replaceTimers()
   replacePromisedTimers()
+  trackNodeTimers()
   replaceClocks()
   replaceLocalTime()
   replaceRareClocks(replace)
@@ -108,7 +110,13 @@ function replaceTimers(): void {
         // Let Node.js throw its usual error.
         if (typeof callback !== 'function') return real()
         const ms = kind === 'immediate' ? undefined : (rest.shift() as number)
-        const timer: Timeout = new Timeout(realm, kind, () => callback.apply(timer, rest), ms)
+        const timer: Timeout = new Timeout(
+          realm,
+          kind,
+          () => callback.apply(timer, rest),
+          ms,
+          callback,
+        )
         return timer
       })
     }
@@ -125,7 +133,7 @@ function replaceTimers(): void {
     if (!Number.isInteger(ms) || ms < 0) return real()
     const controller = new AbortController()
     const reason = new DOMException('The operation was aborted due to timeout', 'TimeoutError')
-    new Timeout(realm, 'timeout', () => controller.abort(reason), ms)
+    new Timeout(realm, 'deadline', () => controller.abort(reason), ms)
     return controller.signal
   })
 }
@@ -150,6 +158,7 @@ function replacePromisedTimers(): void {
 
 function read(realm: Realm, clock: 'now' | 'wall' | 'uptime'): number {
   realm.countSpin('reads the clock')
+  if (clock === 'wall') realm.handlers.jobs.noteReading(realm, 'instant')
   return realm.clock[clock]()
 }
 
@@ -184,6 +193,7 @@ function replaceClocks(): void {
 function replaceFormats(): void {
   const { prototype } = Intl.DateTimeFormat
   const orNow = (date: unknown) => {
+    noteReading('format')
     if (date !== undefined) return date
     noteDate()
     return Date.now()

@@ -17,6 +17,7 @@ import { checkLines, describeCounts } from './result-formatting.ts'
 import { ScenarioReport, seedArguments } from './scenario-report.ts'
 import { sweep } from './seed-sweep.ts'
 import { SCENARIO_SEEDS, type Seeds, Totals } from './totals.ts'
+import { unreachedLines } from './unreached-timers.ts'
 import { CORES, entryNear, WorkerPool } from './worker-pool.ts'
 
 const NUMBERS = { budgetMs: 0, jobs: 1, stormMs: 0, calmMs: 0, hangMs: 1 } as const
@@ -73,10 +74,17 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
     throw new Error([...stories, summary.join('\n')].join('\n\n'))
   }
   signal?.throwIfAborted()
-  const { ran, sometimes, warnings, digest } = totals
+  const { ran, sometimes, warnings, unreached, digest } = totals
   for (const warning of warnings) process.emitWarning(`${scenario}: ${warning}`)
   if (totals.hint !== undefined) process.stderr.write(`${scenario}: hint: ${totals.hint}\n`)
-  return { ran, sometimes: Object.fromEntries(sometimes), warnings: [...warnings], digest }
+  for (const line of unreachedLines(unreached)) process.stderr.write(`${scenario}: ${line}\n`)
+  return {
+    ran,
+    sometimes: Object.fromEntries(sometimes),
+    warnings: [...warnings],
+    unreached,
+    digest,
+  }
 }
 
 function checkOptions(options: CheckOptions): void {

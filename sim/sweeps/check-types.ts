@@ -1,6 +1,7 @@
 // The options and the result of check().
 
 import type { RunWifi } from '../runs/wifi.ts'
+import type { UnreachedTimer } from '../scenarios/plan-and-result-types.ts'
 
 /** The options of check(). */
 export interface CheckOptions {
@@ -38,6 +39,8 @@ export interface CheckResult {
   readonly sometimes: Readonly<Record<string, number>>
   /** What the programs did that a simulation cannot repeat, and their misspelt options. */
   readonly warnings: readonly string[]
+  /** The timers of the programs whose work no run has reached. */
+  readonly unreached: readonly UnreachedTimer[]
   /** A hash of everything that happened in all runs. */
   readonly digest: string
 }

@@ -27,6 +27,7 @@ import {
 } from './outcome.ts'
 import type { AnyVerdict } from './thread-messages.ts'
 import type { Totals } from './totals.ts'
+import { unreachedLines } from './unreached-timers.ts'
 
 export { describeInstant }
 
@@ -167,6 +168,7 @@ export function checkLines(totals: Totals): string[] {
     ...(totals.passed === 0 ? [] : [...totals.sometimes.keys()]).map((name) =>
       describeSometimes(totals, name),
     ),
+    ...unreachedLines(totals.unreached),
     ...[...totals.warnings].map((warning) => `warning: ${warning}`),
     ...(totals.hint === undefined ? [] : [`hint: ${totals.hint}`]),
   ])

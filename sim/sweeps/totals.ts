@@ -1,8 +1,10 @@
 // Counts the results of many seeds. It keeps no record for a seed that passed.
 
 import { createHash } from 'node:crypto'
+import type { UnreachedTimer } from '../scenarios/plan-and-result-types.ts'
 import { type Ending, endingOf, failureOf, isOfScenario, type Outcome } from './outcome.ts'
 import type { AnyProgress } from './thread-messages.ts'
+import { TimerTotals } from './unreached-timers.ts'
 
 /** A range of seeds. */
 export interface Seeds {
@@ -39,6 +41,7 @@ export class Totals {
   events = 0
   steps = 0
   readonly #bad = new Map<Ending, number[]>(BAD_ENDINGS.map((ending) => [ending, []]))
+  readonly #timers = new TimerTotals()
   readonly #hash = createHash('sha256')
   /** The digests of seeds that finished out of order. They wait here so that the hash gets them in seed order. */
   readonly #unhashed = new Map<number, string>()
@@ -68,6 +71,7 @@ export class Totals {
     this.virtualMs += Math.round(1_000 * verdict.virtualSeconds)
     this.steps += verdict.steps
     if (isOfScenario(verdict)) {
+      this.#timers.add(verdict.timers ?? [])
       this.hint ??= verdict.hint
       for (const name of verdict.checks) this.#seedsOfCheck(name)
       for (const [name, wasTrue] of Object.entries(verdict.sometimes)) {
@@ -93,6 +97,11 @@ export class Totals {
   get missed(): string[] {
     if (this.of === 1 || this.passed < this.of) return []
     return [...this.sometimes].filter(([, count]) => count === 0).map(([name]) => name)
+  }
+
+  /** The timers that no run has reached. Empty unless all runs passed, because others end early. */
+  get unreached(): UnreachedTimer[] {
+    return this.passed === this.ran ? this.#timers.unreached : []
   }
 
   /** The worst result. */

@@ -7,7 +7,7 @@ import type { WireEvent } from '../../src/node/status/wire-reporter.ts'
 import { type Plan, run } from '../runs/run.ts'
 import type { ScenarioPlan } from '../scenarios/plan-and-result-types.ts'
 import { BuildNeeded, setProjectLookup } from '../scenarios/project/lookup.ts'
-import { planScenario, runScenario } from '../scenarios/run.ts'
+import { planScenario, probeScenario, runScenario } from '../scenarios/run.ts'
 import { isScenario, type Scenario } from '../scenarios/scenario.ts'
 import { installVirtualGlobals } from '../scenarios/virtual-globals.ts'
 import { explainImport, importDefault } from './scenario-loader.ts'
@@ -124,15 +124,17 @@ function playWorkload(
   )
 }
 
-function playScenario(
+async function playScenario(
   scenario: Scenario,
   { job, untilMs }: Task,
   output: RunOutput,
 ): Promise<AnyVerdict> {
   const [trace, printed] = [output.to('trace'), output.to('printed')]
-  return runScenario(
+  const probed =
+    'plan' in job ? [] : await probeScenario(scenario, job.settings, output.watch().progress)
+  return await runScenario(
     scenario,
-    'plan' in job ? (job.plan as ScenarioPlan) : planScenario(scenario, job.settings),
+    'plan' in job ? (job.plan as ScenarioPlan) : planScenario(scenario, job.settings, probed),
     {
       ...output.watch(),
       ...(trace && { record: (record: object) => trace(jsonLine(record)) }),
@@ -141,7 +143,7 @@ function playScenario(
           printed(`${(at / 1_000).toFixed(3).padStart(8)} s  ${name}: ${text.trimEnd()}\n`),
       }),
     },
-    { untilMs },
+    { untilMs, probed },
   )
 }
 

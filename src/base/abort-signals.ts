@@ -20,7 +20,11 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
 }
 
 /** Resolves after a time, or when the signal is aborted. */
-export function pause(clock: NodeClock, ms: number, signal: AbortSignal): Promise<void> {
+export function pause(
+  clock: Pick<NodeClock, 'schedule'>,
+  ms: number,
+  signal: AbortSignal,
+): Promise<void> {
   return new Promise((resolve) => {
     const end = () => {
       cancel()

@@ -2,6 +2,7 @@
 
 import { bytesToUuid } from '../../protocol/base/bytes.ts'
 import type { Clock, Host } from '../host/host.ts'
+import { watchedTimers } from './timer-observer.ts'
 
 /** Time and timers of a node, real or simulated. */
 export interface NodeClock {
@@ -68,11 +69,11 @@ export function lendClock(clock: LentClock, woke: () => void): NodeClock {
     wall: () => clock.wall(),
     uptime: () => clock.uptime(),
     bootId: () => clock.bootId(),
-    schedule(ms, callback) {
+    schedule: watchedTimers((ms, callback) => {
       const timer = clock.timer(awaking(callback))
       timer.set(clock.now() + ms)
       return () => timer.set(Number.POSITIVE_INFINITY)
-    },
+    }),
     defer: (callback) => clock.defer(awaking(callback)),
   }
 }

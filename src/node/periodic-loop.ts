@@ -5,6 +5,7 @@ import { checkSignal, checkType } from '../base/argument-checks.ts'
 import type { NodeClock } from '../base/node-clock.ts'
 import { ResettableTimer } from '../base/resettable-timer.ts'
 import { hideSecrets } from '../base/secret-redaction.ts'
+import { watchedTimers } from '../base/timer-observer.ts'
 import { UsageError } from '../errors.ts'
 import { joinStopOfRun, type RunningNode } from './lifecycle/run-participant.ts'
 import { type WarningNode, Warnings } from './reporting/warnings.ts'
@@ -70,6 +71,7 @@ async function run(
   signal: AbortSignal,
 ): Promise<void> {
   const { clock } = node
+  const rounds = { schedule: watchedTimers((delayMs, next) => clock.schedule(delayMs, next), ms) }
   const warnings = new Warnings(node)
   let longestMs = ms
   let hasSucceeded = false
@@ -109,7 +111,7 @@ async function run(
     }
     stuck.clear()
     if (!runsOn()) longestMs = Math.max(longestMs, clock.now() - beganAt)
-    if (!signal.aborted) await pause(clock, Math.max(0, beganAt + ms - clock.now()), signal)
+    if (!signal.aborted) await pause(rounds, Math.max(0, beganAt + ms - clock.now()), signal)
   }
   unlisten()
 }

@@ -65,7 +65,7 @@ export class ScenarioSubject implements Subject {
     const isFailed = outcome.type === 'ended' && outcome.verdict.failure !== undefined
     const story = this.#report.add(seed, isFailed ? { ...outcome, isExamined: true } : outcome)
     const lines = [story?.text ?? describeGood(outcome), ...checkLines(totals)]
-    const json = this.#jsonOf(seed, outcome, story)
+    const json = { ...this.#jsonOf(seed, outcome, story), unreached: totals.unreached }
     if (outcome.type !== 'ended') return { text: lines.join('\n'), json }
     const { verdict, twin, shrunk } = outcome
     if (!isFailed) lines.push(...startLines(verdict))

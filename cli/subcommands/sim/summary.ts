@@ -102,6 +102,7 @@ export function totalsJson(totals: Totals, { subject, isInterrupted, wallSeconds
       checks: Object.fromEntries([...totals.checks].map(([name, list]) => [name, sorted(list)])),
       sometimes: Object.fromEntries(totals.sometimes),
       missed,
+      unreached: totals.unreached,
       warnings: [...totals.warnings],
       ...(totals.hint !== undefined && { hint: totals.hint }),
     }),

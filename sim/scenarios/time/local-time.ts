@@ -1,6 +1,7 @@
 // Gives `Date` and `Intl` the time zone of the current realm. `TZ` cannot do that, because all threads of Node.js share it.
 
 import { currentRealm } from '../execution-context.ts'
+import type { ClockReading } from '../jobs/job.ts'
 import { REAL_ZONE, type TimeZone } from './zone.ts'
 
 type Method = (this: Date, ...args: unknown[]) => unknown
@@ -8,6 +9,17 @@ type Method = (this: Date, ...args: unknown[]) => unknown
 const FIELDS = ['FullYear', 'Month', 'Date', 'Day', 'Hours', 'Minutes', 'Seconds', 'Milliseconds']
 /** A program that reads one of these depends on the calendar or on the time of day. */
 const CALENDAR = /^get(UTC)?(FullYear|Month|Date|Day|Hours|Minutes)$|^toLocale/
+/** What a job learns from each method, or from its variant for UTC. */
+const READINGS = new Map<string, ClockReading>([
+  ['getHours', 'hour'],
+  ['getMinutes', 'minute'],
+  ['getDay', 'weekday'],
+  ['getDate', 'date'],
+  ['toTimeString', 'format'],
+  ['toLocaleString', 'format'],
+  ['toLocaleDateString', 'format'],
+  ['toLocaleTimeString', 'format'],
+])
 
 /** The zone of the code that runs now. Undefined if that is the real one. */
 export function virtualZone(): TimeZone | undefined {
@@ -19,6 +31,12 @@ export function virtualZone(): TimeZone | undefined {
 export function noteDate(): void {
   const realm = currentRealm()
   realm?.handlers.readDate(realm)
+}
+
+/** Tells the run what the job which runs now has read. */
+export function noteReading(reading: ClockReading): void {
+  const realm = currentRealm()
+  realm?.handlers.jobs.noteReading(realm, reading)
 }
 
 /** Converts a local time in the arguments of `new Date()` to a timestamp, using the virtual zone. */
@@ -71,8 +89,10 @@ function replaceMethod(
   virtual: (zone: TimeZone, date: Date, args: unknown[]) => unknown,
 ): void {
   const [real, isCalendar] = [methodOf(key), CALENDAR.test(key)]
+  const reading = READINGS.get(key.replace('UTC', ''))
   function either(this: Date, ...args: unknown[]): unknown {
     if (isCalendar) noteDate()
+    if (reading !== undefined) noteReading(reading)
     const zone = virtualZone()
     return zone === undefined ? real.apply(this, args) : virtual(zone, this, args)
   }

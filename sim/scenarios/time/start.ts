@@ -34,7 +34,7 @@ const CYCLE = 32
 /** Coprime to CYCLE, so that each slot is reached, and even a few seeds are spread over the day. */
 const STRIDE = 13
 /** The margin around the moment of interest (such as a full hour). A program needs about this long to start, or to notice the moment. */
-const MARGIN_MS = 1_500
+export const MARGIN_MS = 1_500
 
 /**
  * Draws the time of a run.
@@ -72,18 +72,35 @@ export function spareMoment(
   seed: number,
   busyMs: number,
 ): Schedule {
-  const isRandom = option !== undefined && (Object(option).start ?? 'random') === 'random'
-  if (!isRandom || Math.ceil(seed / CYCLE) % 2 === 0) return schedule
-  const momentAt = leadOf(seed, busyMs)
+  if (option === undefined) return schedule
+  if (isRandomTime(option)) {
+    const momentAt = leadOf(seed, busyMs)
+    return Math.ceil(seed / CYCLE) % 2 === 0 ? schedule : spareSpan(schedule, momentAt, momentAt)
+  }
+
+  // A fixed start mostly lies before a full minute, but the moment may be any time of the run.
+  if (seed % 2 === 0) return schedule
+  if (seed % 8 === 1) return spareSpan(schedule, 0, busyMs).filter(({ at }) => at <= busyMs)
+  const minuteAt = MINUTE_MS - (Date.parse(planTime(option, seed, busyMs).start) % MINUTE_MS)
+  return minuteAt < busyMs ? spareSpan(schedule, minuteAt, minuteAt) : schedule
+}
+
+/** Whether the seed picks the start. */
+export function isRandomTime(option: ScenarioTime | undefined): boolean {
+  return option !== undefined && (Object(option).start ?? 'random') === 'random'
+}
+
+/** Removes the faults that would keep a timer from firing on time between two virtual times. */
+export function spareSpan(schedule: Schedule, fromAt: number, toAt: number): Schedule {
   const isHarmless = ({ kind, at, ms }: ScheduledFault): boolean => {
-    if (at >= momentAt + MARGIN_MS) return true
+    if (at >= toAt + MARGIN_MS) return true
     // Clock jumps and sleep shift a timer that is already set.
     if (kind === 'clock' || kind === 'sleep') return false
-    return at + ms < momentAt - MARGIN_MS || (kind !== 'crash' && kind !== 'pause')
+    return at + ms < fromAt - MARGIN_MS || (kind !== 'crash' && kind !== 'pause')
   }
   // Arm disk-triggered crashes only after the moment, because an armed crash may fire at any time.
   const postponed = (fault: ScheduledFault): ScheduledFault =>
-    isDiskTriggered(fault) ? { ...fault, at: Math.max(fault.at, momentAt + MARGIN_MS) } : fault
+    isDiskTriggered(fault) ? { ...fault, at: Math.max(fault.at, toAt + MARGIN_MS) } : fault
   return schedule
     .map(postponed)
     .filter(isHarmless)
@@ -108,7 +125,7 @@ export function describeTime(time: RunTime): string {
 }
 
 /** The time from the start of the run to the moment that drawMoment() picks. */
-function leadOf(seed: number, busyMs: number): number {
+export function leadOf(seed: number, busyMs: number): number {
   return Math.round((busyMs * new Random(seed).fork('lead').between(15, 60)) / 100)
 }
 

@@ -1,0 +1,132 @@
+// Follows the timers of all programs of a run, and groups them into jobs. It does not change the
+// run.
+
+import { type ClockReading, Job, type JobRealm } from './job.ts'
+
+/** Shorter timers begin no job, because they are many, and each job costs a stack trace. */
+const DELAY_MS_MIN = 200
+/** Stands for the callback of a sleep, which is the same function for all sleeps. */
+const SLEEP = 'sleep'
+/** How many jobs with the same callback a later timeout can continue. */
+const FIRED_MAX = 50
+
+/** The jobs of one process, by the source text of their callbacks. */
+interface ProcessJobs {
+  /** The jobs whose timeout has fired, the latest last. */
+  readonly fired: Map<string, Job[]>
+  /** The job of the timeout that was cancelled last. */
+  readonly cancelled: Map<string, Job>
+}
+
+/** A timer that a program sets. */
+export interface TimerRequest {
+  readonly delayMs: number
+  /** The program's function. Undefined for a sleep. */
+  readonly callback?: unknown
+  /** Whether it is an interval. */
+  readonly repeats?: boolean
+  /** The job, if the timer is set again, as an interval is. */
+  readonly job?: Job | undefined
+  /** Sets the real timer. @returns a function that cancels it. */
+  start(fire: () => void): () => void
+  fire(): void
+}
+
+/** The jobs of a run. */
+export class JobTracker {
+  readonly jobs = new Set<Job>()
+  /** How many timers programs have set. */
+  timerCount = 0
+  readonly #processes = new WeakMap<JobRealm, ProcessJobs>()
+  #running: { readonly job: Job; readonly at: number } | undefined
+
+  /** Sets a timer. */
+  set(realm: JobRealm, request: TimerRequest): { job?: Job; cancel(): void } {
+    this.timerCount++
+    const { delayMs } = request
+    const source = sourceOf(request.callback)
+    const job = request.job ?? this.#findJob(realm, source, delayMs)
+    if (job === undefined) return { cancel: request.start(request.fire) }
+
+    const { fired, cancelled } = this.#jobsOf(realm)
+    let isOver = false
+    const fire = (): void => {
+      if (isOver) return
+      isOver = true
+      job.pending = undefined
+      job.firedCount++
+      job.firedAt = realm.clock.wall()
+      this.#running = { job, at: realm.clock.now() }
+      const others = fired.get(source)?.filter((other) => other !== job) ?? []
+      if (request.job === undefined) fired.set(source, [...others.slice(-FIRED_MAX), job])
+      request.fire()
+    }
+    const hold = job.isHeld ? () => {} : request.start(fire)
+    const cancel = (): void => {
+      hold()
+      if (isOver) return
+      isOver = true
+      job.pending = undefined
+      if (!request.repeats) cancelled.set(source, job)
+      if (job.firedCount === 0) this.jobs.delete(job)
+    }
+
+    const now = realm.clock.now()
+    const last = cancelled.get(source)
+    job.isDeadline = last?.delayMs === delayMs && (last.isDeadline || last.renewedAt < now)
+    job.renewedAt = now
+    job.delayMs = delayMs
+    job.pending = { delayMs, dueAt: realm.clock.wall() + delayMs, hold, fire }
+    this.jobs.add(job)
+    return { job, cancel }
+  }
+
+  /** Credits a reading of the clock to the job that has just fired. */
+  noteReading(realm: JobRealm, reading: ClockReading): void {
+    const running = this.#running
+    if (running?.job.realm !== realm || running.at !== realm.clock.now()) return
+    running.job.readings.add(reading)
+  }
+
+  /** Lets the timers of a copy with this delay fire now. @returns whether it had any. */
+  fireEarly(name: string, delayMs: number): boolean {
+    let hasFired = false
+    for (const { realm, pending, isDeadline } of this.jobs) {
+      if (realm.name !== name || realm.isOver || isDeadline) continue
+      if (pending?.delayMs !== delayMs) continue
+      pending.hold()
+      realm.clock.defer(pending.fire)
+      hasFired = true
+    }
+    return hasFired
+  }
+
+  /** A timeout continues the latest job with the same callback, and a sleep that with its lines. */
+  #findJob(realm: JobRealm, source: string, delayMs: number): Job | undefined {
+    const { fired, cancelled } = this.#jobsOf(realm)
+    const idle = fired.get(source)?.filter(({ pending }) => pending === undefined) ?? []
+    if (source !== SLEEP && idle.length > 0) return idle.at(-1)
+    if (delayMs < DELAY_MS_MIN) return undefined
+
+    // A watchdog is set again for each message, so it must not cost a stack trace.
+    const last = cancelled.get(source)
+    if (last?.delayMs === delayMs && last.pending === undefined) return last
+
+    const job = new Job(realm)
+    const isContinued = ({ sites }: Job): boolean =>
+      job.sites.every((site, index) => site === sites[index])
+    return idle.findLast(isContinued) ?? job
+  }
+
+  #jobsOf(realm: JobRealm): ProcessJobs {
+    const jobs = this.#processes.get(realm) ?? { fired: new Map(), cancelled: new Map() }
+    this.#processes.set(realm, jobs)
+    return jobs
+  }
+}
+
+function sourceOf(callback: unknown): string {
+  if (typeof callback !== 'function') return SLEEP
+  const source = Function.prototype.toString.call(callback)
+  return source.endsWith('[native code] }') ? SLEEP : source
+}

@@ -1,0 +1,91 @@
+// A job is a chain of timers in one process: an interval, or a timeout and those that replace it.
+// It keeps the stack of its first timer, because later timers of a package have no line of the
+// user.
+
+import { type CallSite, captureSite } from '../../../src/base/call-site.ts'
+import type { NodeClock } from '../../../src/base/node-clock.ts'
+import { deepenStacks, isInPackage, ownSites } from '../stack-traces.ts'
+
+/** Enough lines to tell the callers of a helper such as `daily(6, 30, work)` apart. */
+const SITES_MAX = 3
+
+/** What code has asked of the wall clock. `format`: a text, which may contain any field. */
+export type ClockReading = 'instant' | 'hour' | 'minute' | 'weekday' | 'date' | 'format'
+
+/** What jobs need of the realm of their process. */
+export interface JobRealm {
+  readonly name: string
+  readonly clock: Pick<NodeClock, 'now' | 'wall' | 'defer'>
+  readonly beganAt: number
+  readonly isOver: boolean
+  enter(callback: () => void): void
+}
+
+/** A timer of a job. */
+export interface JobTimer {
+  readonly delayMs: number
+  /** When it is due, on the wall clock of its machine. */
+  readonly dueAt: number
+  /** Keeps it from firing by itself. */
+  hold(): void
+  /** Calls it now, unless it has fired or was cancelled. */
+  fire(): void
+}
+
+/** A chain of timers. */
+export class Job {
+  readonly realm: JobRealm
+  /** How long its process had run when it set the first timer. */
+  readonly setAfterMs: number
+  /** When that was, on the wall clock. */
+  readonly setAt: number
+  /** What its callbacks have read. */
+  readonly readings = new Set<ClockReading>()
+  pending: JobTimer | undefined
+  /** The delay of its latest timer. */
+  delayMs = 0
+  /** When its latest timer was set, on the monotonic clock. */
+  renewedAt = 0
+  firedCount = 0
+  /** When it fired last, on the wall clock. */
+  firedAt = Number.NEGATIVE_INFINITY
+  /** Whether it replaces a cancelled timeout, as a watchdog does. It is not meant to fire. */
+  isDeadline = false
+  /** Whether only the probe fires its timers. */
+  isHeld = false
+  readonly #stack: CallSite
+  #sites: readonly string[] | undefined
+
+  constructor(realm: JobRealm) {
+    const restore = deepenStacks()
+    this.#stack = captureSite()
+    restore()
+    this.realm = realm
+    this.setAt = realm.clock.wall()
+    this.setAfterMs = realm.clock.now() - realm.beganAt
+  }
+
+  /** The user's lines that set the first timer, the innermost first. */
+  get sites(): readonly string[] {
+    this.#sites ??= ownSites({
+      // The callers that await a loop appear only from its second round on.
+      stack: String(this.#stack.stack).replaceAll(/^\s+at async .*$/gm, ''),
+    }).slice(0, SITES_MAX)
+    return this.#sites
+  }
+
+  /** Whether a package sets the timers. */
+  get isOfPackage(): boolean {
+    return isInPackage(this.#stack)
+  }
+
+  /** Whether it may wait for a moment that runs at each full hour do not cross. */
+  get readsCalendar(): boolean {
+    return [...this.readings].some((reading) => reading !== 'instant' && reading !== 'hour')
+  }
+}
+
+/** Identifies a job across runs, restarts and copies. */
+export function jobKey(program: string, sites: readonly string[]): string {
+  return [program, ...sites].join('\n')
+}

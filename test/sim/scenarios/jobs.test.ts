@@ -1,0 +1,171 @@
+/** Runs reach the scheduled work of programs, and a pass names what they have not reached. */
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import t from 'tap'
+import { planScenario, probeScenario, runScenario } from '../../../sim/scenarios/run.ts'
+import { scenario } from '../../../sim/scenarios/scenario.ts'
+import { checkLines } from '../../../sim/sweeps/result-formatting.ts'
+import { Totals } from '../../../sim/sweeps/totals.ts'
+
+const HOUR_MS = 3_600_000
+const DAY_MS = 24 * HOUR_MS
+
+/** A scenario that fails as soon as its program calls `work`. */
+function scenarioOf(main, options = {}, programOptions = {}) {
+  const define = ({ program, always }) => {
+    let hasWorked = false
+    const work = () => {
+      hasWorked = true
+    }
+    program('ada', (context) => void main(work, context), programOptions)
+    always('no work', () => !hasWorked)
+  }
+  return scenario(define, { time: { zone: 'Europe/Berlin' }, calmMs: 5_000, ...options })
+}
+
+async function play(played, seed) {
+  const probed = await probeScenario(played, { seed })
+  return runScenario(played, planScenario(played, { seed }, probed), {}, { probed })
+}
+
+async function totalsOf(played, first, last = first) {
+  const totals = new Totals({ first, last })
+  for (let seed = first; seed <= last; seed++) {
+    totals.add(seed, { type: 'ended', verdict: await play(played, seed) })
+  }
+  return totals
+}
+
+function nextAt(hour, minute, isDay = (_date) => true) {
+  const next = new Date()
+  next.setHours(hour, minute, 0, 0)
+  while (+next <= Date.now() || !isDay(next)) next.setDate(next.getDate() + 1)
+  return +next
+}
+
+function daily(hour, minute, work) {
+  setTimeout(() => {
+    work()
+    daily(hour, minute, work)
+  }, nextAt(hour, minute) - Date.now())
+}
+
+function capped(at, capMs, work) {
+  if (Date.now() >= at) work()
+  else setTimeout(() => capped(at, capMs, work), Math.min(capMs, at - Date.now()))
+}
+
+function isNow(day, hour, minute) {
+  const now = new Date()
+  return now.getDay() === day && now.getHours() === hour && now.getMinutes() === minute
+}
+
+const JOBS = {
+  'at 03:17': (work) => daily(3, 17, work),
+  'that is daily, and fails only on Fridays': (work) =>
+    daily(3, 17, () => new Date().getDay() === 5 && work()),
+  'on the 15th, with delays capped at a day': (work) =>
+    capped(
+      nextAt(4, 41, (date) => date.getDate() === 15),
+      DAY_MS,
+      work,
+    ),
+  'with delays capped at 30 s': (work) => capped(nextAt(4, 41), 30_000, work),
+  'that is planned 40 s after the start': (work) => setTimeout(() => daily(3, 17, work), 40_000),
+  'that polls each second': (work) => setInterval(() => isNow(1, 5, 40) && work(), 1_000),
+  'that polls each minute with every()': (work, { lyre }) =>
+    lyre.every(60_000, () => isNow(4, 22, 53) && work()),
+  'on the clock of the node': (work, { lyre }) =>
+    lyre.clock.schedule(nextAt(3, 17) - Date.now(), work),
+  'every six hours': (work) => setInterval(work, 6 * HOUR_MS),
+  'that sleeps six hours in a loop': async (work) => {
+    for (;;) {
+      await sleep(6 * HOUR_MS)
+      work()
+    }
+  },
+}
+
+for (const [name, main] of Object.entries(JOBS)) {
+  t.test(`a seed reaches a job ${name}, and its plan repeats the run`, async (t) => {
+    const played = scenarioOf(main)
+    let verdict = await play(played, 33)
+    for (let seed = 34; seed < 45 && !verdict.failure; seed++) verdict = await play(played, seed)
+    t.equal(verdict.failure?.check, 'no work')
+    const again = await runScenario(played, JSON.parse(JSON.stringify(verdict.plan)))
+    t.same([again.digest, again.failure?.at], [verdict.digest, verdict.failure?.at])
+  })
+}
+
+t.test('a seed has the same plan alone as after other seeds', async (t) => {
+  const swept = scenarioOf(JOBS['at 03:17'])
+  await totalsOf(swept, 32, 34)
+  t.same((await play(swept, 35)).plan, (await play(scenarioOf(JOBS['at 03:17']), 35)).plan)
+})
+
+t.test('the first 32 seeds need no probe', async (t) => {
+  t.same(await probeScenario(scenarioOf(JOBS['at 03:17']), { seed: 32 }), [])
+})
+
+t.test('a pass names each caller of a helper until a run has reached its job', async (t) => {
+  const played = scenarioOf(() => {
+    daily(3, 17, () => {})
+    daily(4, 18, () => {})
+  })
+  t.equal((await totalsOf(played, 1)).unreached.length, 2)
+  const [line] = checkLines(await totalsOf(played, 33))
+  t.match(line, /never ran: a timer of .* that ada sets at .*jobs.test.ts:\d+:\d+, from /)
+  t.same((await totalsOf(played, 33, 34)).unreached, [])
+})
+
+t.test('a poll whose time is unknown is named, and gets half and quarter hours', async (t) => {
+  const played = scenarioOf(() => setInterval(() => new Date().getMinutes(), 1_000))
+  t.match((await totalsOf(played, 33)).unreached, [{ kind: 'polling', delayMs: 1_000 }])
+  const probed = await probeScenario(played, { seed: 33 })
+  const minuteOf = (seed) => planScenario(played, { seed }, probed).time.start.slice(14, 16)
+  t.same([33, 56, 57, 81].map(minuteOf), ['29', '29', '14', '44'])
+})
+
+t.test('without clock faults, a long interval is named and does not fire early', async (t) => {
+  for (const options of [
+    [{ faults: 'none' }],
+    [{ faults: 'everyday,clock=0' }],
+    [{}, { spare: ['clock'] }],
+  ]) {
+    const totals = await totalsOf(scenarioOf(JOBS['every six hours'], ...options), 33)
+    t.match(totals.unreached, [{ kind: 'waiting', delayMs: 6 * HOUR_MS }])
+  }
+})
+
+t.test('a single long timeout is named and does not fire early', async (t) => {
+  const totals = await totalsOf(
+    scenarioOf((work) => setTimeout(work, HOUR_MS)),
+    33,
+  )
+  t.match(totals.unreached, [{ program: 'ada', kind: 'waiting', delayMs: HOUR_MS }])
+})
+
+t.test('cancelled timeouts, watchdogs and time limits are neither fired nor named', async (t) => {
+  const played = scenarioOf((work) => {
+    clearTimeout(setTimeout(work, DAY_MS))
+    AbortSignal.timeout(HOUR_MS)
+    const refreshed = setTimeout(() => work(), HOUR_MS)
+    let replaced: NodeJS.Timeout | undefined
+    setInterval(() => {
+      refreshed.refresh()
+      clearTimeout(replaced)
+      replaced = setTimeout(work, HOUR_MS)
+    }, 1_000)
+  })
+  const totals = await totalsOf(played, 33, 35)
+  t.same([totals.ending, totals.unreached], ['passed', []])
+})
+
+t.test('with a fixed start, faults spare the next full minute in odd seeds', async (t) => {
+  const played = scenarioOf(JOBS['at 03:17'], {
+    time: { start: '2027-01-05T03:16:30' },
+    faults: 'crash,pause,clock,sleep',
+  })
+  for (const seed of [1, 3, 5, 7])
+    t.equal(Math.round((await play(played, seed)).failure?.at / 1_000), 30)
+})
