@@ -76,7 +76,7 @@ const IMPORTED_ONLY_BY = {
 
 /** The packages that a folder may import. Other folders of the source import none. docs/adr/0001 has the reasons. */
 const PACKAGES = {
-  'src/host/system/': 'node:* multicast-dns tweetnacl',
+  'src/host/system/': 'node:* multicast-dns @noble/ciphers',
   'src/node/reporting/ src/node/lifecycle/ src/node/channels/ src/node/log/ src/node/status/ src/node/collector/ src/node/pairing/':
     'eventemitter3',
   'src/node/*.ts': 'eventemitter3 uuid',

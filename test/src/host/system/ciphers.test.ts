@@ -5,7 +5,7 @@ import t from 'tap'
 import { loadCiphers } from '../../../../src/host/system/ciphers.ts'
 import { testCiphers } from '../../../support/ciphers.ts'
 import { ALICE, BOB, CURVE_VECTORS } from '../../../support/curve.ts'
-import { pattern } from '../../../support/octets.ts'
+import { concat, pattern } from '../../../support/octets.ts'
 import { findVector, fromHex, toHex } from '../../../support/vectors.ts'
 
 t.test('keys are those of crypto_box_beforenm', async (t) => {
@@ -37,6 +37,37 @@ t.test('boxes, records and hashes are the same', async (t) => {
     t.same(sealed, testCiphers[name].seal(pattern(1_000), nonce, pattern(32)), name)
   }
   t.same(ciphers.prove(pattern(32), pattern(9)), testCiphers.prove(pattern(32), pattern(9)))
+})
+
+t.test('boxes of any size and alignment are those of another implementation', async (t) => {
+  const { box } = await loadCiphers()
+  const nonce = pattern(25).subarray(1)
+  const key = pattern(33).subarray(1)
+  for (const size of [0, 1, 16, 31, 32, 33, 127, 128, 65_537]) {
+    const message = pattern(size + 1).subarray(1)
+    const sealed = testCiphers.box.seal(message, nonce, key)
+    t.equal(toHex(box.seal(message, nonce, key)), toHex(sealed))
+    for (const received of [sealed, concat(pattern(1), sealed).subarray(1)]) {
+      t.equal(toHex(box.open(received, nonce, key)), toHex(message))
+    }
+  }
+})
+
+t.test('a box that was changed or cut does not open', async (t) => {
+  const { box } = await loadCiphers()
+  const sealed = box.seal(pattern(40), pattern(24), pattern(32))
+  const opened = [...sealed]
+    .flatMap((byte, index) => [sealed.with(index, byte ^ 1), sealed.subarray(0, index)])
+    .filter((bytes) => box.open(bytes, pattern(24), pattern(32)) !== undefined)
+  t.same(opened, [])
+})
+
+t.test('the buffer of a box does not keep its one-time key', async (t) => {
+  const { box } = await loadCiphers()
+  const sealed = box.seal(pattern(40), pattern(24), pattern(32))
+  for (const { buffer, byteOffset } of [sealed, box.open(sealed, pattern(24), pattern(32))]) {
+    t.same(new Uint8Array(buffer, 0, byteOffset), new Uint8Array(byteOffset))
+  }
 })
 
 t.test(
