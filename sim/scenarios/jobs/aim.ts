@@ -89,7 +89,9 @@ export function aimFaults(drawn: Schedule, { job, at, mode }: Aim): Schedule {
   if (mode === 'quiet') faults = drawn.filter((fault) => fault.at >= noticedAt + MARGIN_MS)
   else if (mode !== 'unspared') faults = spareSpan(drawn, at - setAfterMs, noticedAt)
   if (mode === 'interrupted') {
-    faults = faults.map((fault) => (isDiskTriggered(fault) ? { ...fault, at: at - 1 } : fault))
+    faults = faults.map((fault) =>
+      isDiskTriggered(fault) ? { ...fault, at: Math.max(0, at - 1) } : fault,
+    )
   }
 
   const early: ScheduledFault = { kind: 'interval', at, ms: 0, machines: job.copies, everyMs }

@@ -33,6 +33,8 @@ export interface JobTimes {
   readonly everyMs: number | undefined
   /** Whether its timer also fires while no work is due. */
   readonly isPolling: boolean
+  /** Whether it may have work that no start before one of `tasks` reaches. */
+  readonly isUncertain: boolean
 }
 
 /** Whether a delay looks like a constant, and not like the time until a moment. */
@@ -46,7 +48,13 @@ export function timesOf(job: Job, ticks: readonly Tick[]): Omit<JobTimes, 'key' 
   const isRegular = ticks.length > 2 && ticks.slice(1).every((tick) => tick.delayMs === delayMs)
   const computed = ticks.filter((tick) => tick.delayMs > MINUTE_MS && !isFixedDelay(tick.delayMs))
   if (computed.length > 0 && !(isRegular && ticks[0]?.delayMs === delayMs)) {
-    return { setAfterMs, tasks: tasksOf(computed), everyMs: undefined, isPolling: false }
+    return {
+      setAfterMs,
+      tasks: tasksOf(computed),
+      everyMs: undefined,
+      isPolling: false,
+      isUncertain: false,
+    }
   }
 
   // The traces of a loop that is nearly always busy differ by chance, unless it reads the calendar.
@@ -54,11 +62,15 @@ export function timesOf(job: Job, ticks: readonly Tick[]): Omit<JobTimes, 'key' 
   const watchesCalendar = job.readsCalendar && !(isBusy && job.isOfPackage)
   const mayPoll = watchesCalendar || (!isBusy && job.readings.size > 0)
   const unusual = mayPoll ? unusualOf(ticks) : []
+  const isPolling = unusual.length > 0 || (watchesCalendar && delayMs <= MINUTE_MS)
+  // The probe follows a busy loop only for two days.
+  const lacksDays = isBusy && (job.readings.has('weekday') || job.readings.has('date'))
   return {
     setAfterMs,
-    tasks: countsFromStart(job, unusual) ? [] : tasksOf(unusual),
+    tasks: tasksOf(unusual),
     everyMs: isRegular && !(job.isOfPackage && unusual.length > 0) ? delayMs : undefined,
-    isPolling: unusual.length > 0 || (watchesCalendar && delayMs <= MINUTE_MS),
+    isPolling,
+    isUncertain: isPolling && (unusual.length === 0 || lacksDays || countsFromStart(job, unusual)),
   }
 }
 
@@ -72,7 +84,7 @@ function unusualOf(ticks: readonly Tick[]): Tick[] {
   )
 }
 
-/** Whether a job waits for a round time since its start, so that no start can bring it closer. */
+/** Whether a job seems to wait for a round time since its start, which no start brings closer. */
 function countsFromStart(job: Job, [first]: readonly Tick[]): boolean {
   if (first === undefined || job.readsCalendar || job.readings.has('hour')) return false
   return (first.at - job.setAt) % (10 * MINUTE_MS) <= MINUTE_MS

@@ -54,6 +54,7 @@ export class Job {
   /** Whether only the probe fires its timers. */
   isHeld = false
   readonly #stack: CallSite
+  #isOfPackage: boolean | undefined
   #sites: readonly string[] | undefined
 
   constructor(realm: JobRealm) {
@@ -76,7 +77,8 @@ export class Job {
 
   /** Whether a package sets the timers. */
   get isOfPackage(): boolean {
-    return isInPackage(this.#stack)
+    this.#isOfPackage ??= isInPackage(this.#stack)
+    return this.#isOfPackage
   }
 
   /** Whether it may wait for a moment that runs at each full hour do not cross. */

@@ -4,7 +4,7 @@
 // runs.
 
 import { promiseHooks } from 'node:v8'
-import { DAY_MS, MINUTE_MS } from '../../runs/faults/value-ranges.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../runs/faults/value-ranges.ts'
 import type { Simulation } from '../../simulation.ts'
 import { turn } from '../../world/event-loop-turn.ts'
 import { currentRealm } from '../execution-context.ts'
@@ -23,8 +23,10 @@ const LONG_TICKS_MAX = 400
 const BUSY_TICKS_MAX = { calendar: 3_000, other: 40 }
 /** The virtual time that all rounds of one job may take. */
 const WAIT_MS_MAX = 30_000
-/** In this many ticks of a package, the probe looks for the date that it waits for. */
-const WATCHED_TICKS_MAX = 200
+/** A package that computes its next date takes up to milliseconds for each tick. */
+const PACKAGE_TICKS_MAX = 20
+/** A package with such short delays only compares the clock with its pattern, which is cheap. */
+const MATCHING_MS_MAX = 1_000
 const PROGRESS_TICKS = 100
 
 /** What the probe needs of its run. */
@@ -106,16 +108,19 @@ class Probe {
     const ticks: Tick[] = []
     let busyCount = 0
     let dates = new Set<number>()
+    let stepMs = MINUTE_MS
     let awaitedAt: number | undefined
 
     while (job.pending !== undefined && !realm.isOver) {
       const timer = job.pending
-      const at = awaitedAt ?? nextTickAt(timer, realm.clock.wall())
+      const at = awaitedAt ?? nextTickAt(timer, realm.clock.wall(), stepMs)
       this.#setClock(job, at + LATE_MS)
       const stopWatching =
-        isOfPackage && ticks.length < WATCHED_TICKS_MAX ? watchDates() : undefined
+        isOfPackage && ticks.length < PACKAGE_TICKS_MAX ? watchDates() : undefined
       const tick = { at, delayMs: timer.delayMs, ...(await this.#fire(job, timer)) }
       ticks.push(tick)
+      // A timer of a package has one pattern, so its other times are mostly at the same minute.
+      if (isOfPackage && tick.trace !== ticks[0]?.trace) stepMs = HOUR_MS
 
       // A package that reads the same future date in two ticks waits for it in capped steps.
       const earlier = dates
@@ -149,7 +154,10 @@ class Probe {
 
     const effects = run.effectCount() - effectsBefore + this.#recordCount
     const timers = run.tracker.timerCount - timersBefore
-    const trace = `${effects} ${timers} ${this.#promiseCount} ${run.takeFailure()}`
+    // Packages call their jobs through promises, so the checks have nothing new without one.
+    const isIdle = job.isOfPackage && effects + this.#promiseCount === 0
+    const failure = isIdle ? undefined : run.takeFailure()
+    const trace = `${effects} ${timers} ${this.#promiseCount} ${failure}`
     return { trace, isBusy: effects > 0 }
   }
 
@@ -159,13 +167,15 @@ class Probe {
   }
 }
 
-/** A timer that polls the clock fires once at each full minute. */
-function nextTickAt({ delayMs, dueAt }: JobTimer, now: number): number {
-  return delayMs > MINUTE_MS ? dueAt : (Math.floor(now / MINUTE_MS) + 1) * MINUTE_MS
+/** A timer that polls the clock fires once in each step, at a full minute. */
+function nextTickAt({ delayMs, dueAt }: JobTimer, now: number, stepMs: number): number {
+  return delayMs > MINUTE_MS ? dueAt : now - (now % MINUTE_MS) + stepMs
 }
 
 function isEnough(job: Job, ticks: readonly Tick[], passedMs: number): boolean {
   if (job.readings.size === 0 && job.delayMs <= MINUTE_MS) return true
+  if (job.isOfPackage && job.delayMs > MATCHING_MS_MAX && ticks.length >= PACKAGE_TICKS_MAX)
+    return true
   const isCapped = job.delayMs >= DAY_MS && ticks.every(({ delayMs }) => isFixedDelay(delayMs))
   if (isCapped) return ticks.length >= LONG_TICKS_MAX
 

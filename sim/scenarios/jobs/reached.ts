@@ -40,7 +40,8 @@ export function timerResults(jobs: Iterable<Job>, end: RunEnd): TimerResult[] {
     const isCrossed = (moment: number): boolean => job.setAt <= moment && moment <= job.firedAt
     const isReached = ({ isPolling, tasks }: JobTimes): boolean =>
       !isPolling || tasks.flat().some(isCrossed)
-    if (probed.length > 0) add('polling', probed.some(isReached))
+    const isCertain = !probed.some(({ isUncertain }) => isUncertain)
+    if (probed.length > 0) add('polling', isCertain && probed.some(isReached))
     else if (job.readsCalendar && job.pending !== undefined && delayMs <= MINUTE_MS) {
       add('polling', false)
     }

@@ -1,6 +1,7 @@
 /** Runs reach the scheduled work of programs, and a pass names what they have not reached. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { runInThisContext } from 'node:vm'
 import t from 'tap'
 import { planScenario, probeScenario, runScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
@@ -124,6 +125,28 @@ t.test('a poll whose time is unknown is named, and gets half and quarter hours',
   const probed = await probeScenario(played, { seed: 33 })
   const minuteOf = (seed) => planScenario(played, { seed }, probed).time.start.slice(14, 16)
   t.same([33, 56, 57, 81].map(minuteOf), ['29', '29', '14', '44'])
+})
+
+t.test('a poll that counts hours since its start is named', async (t) => {
+  const played = scenarioOf((work) => {
+    const dueAt = Date.now() + 6 * HOUR_MS
+    setInterval(() => Date.now() >= dueAt && work(), 1_000)
+  })
+  t.match((await totalsOf(played, 33)).unreached, [{ kind: 'polling' }])
+})
+
+t.test('a package that waits in capped steps is named by the line of the user', async (t) => {
+  const source = `(function wait(date, work) {
+    const ms = date.getTime() - Date.now()
+    if (ms <= 0) return void Promise.resolve().then(work)
+    setTimeout(() => wait(date, work), Math.min(ms, 30_000), new Date().getMinutes())
+  })`
+  const wait = runInThisContext(source, { filename: '/app/node_modules/scheduler/index.js' })
+  const played = scenarioOf((work) =>
+    wait(new Date(nextAt(4, 41, (date) => date.getDate() === 20)), work),
+  )
+  t.match((await totalsOf(played, 1)).unreached, [{ kind: 'polling', sites: [/jobs.test.ts/] }])
+  t.equal((await play(played, 33)).verdict, 'failed')
 })
 
 t.test('without clock faults, a long interval is named and does not fire early', async (t) => {
