@@ -69,11 +69,16 @@ export function shareFrame(bytes: Uint8Array): void {
   if (ownershipOf(bytes) !== undefined) owned.delete(bytes.buffer)
 }
 
+/** Does that for all frames that are owned now. */
+export function shareAllFrames(): void {
+  if (!hasOwnedFrames) return
+  owned = new WeakMap()
+  hasOwnedFrames = false
+}
+
 function ownershipOf(bytes: Uint8Array): Ownership | undefined {
   if (!hasOwnedFrames) return undefined
   if (lookupCount++ < LOOKUPS_MAX) return owned.get(bytes.buffer)
-
-  owned = new WeakMap()
-  hasOwnedFrames = false
+  shareAllFrames()
   return undefined
 }

@@ -2,6 +2,7 @@
 // Spec: calls.md.
 
 import { cut, fromUtf8, Reader, utf8, Writer } from '../base/bytes.ts'
+import { hasOwnedFrames, shareFrame } from '../base/frame-ownership.ts'
 import { type JsonSize, measureJson } from '../base/json-size.ts'
 import { type Path, toPlainData } from '../base/plain-data.ts'
 import { fromExactData, toExactData } from '../base/tagged-json.ts'
@@ -224,6 +225,8 @@ export function encodeCallMessage(
       writer.bytes(utf8(cut(message.text, ERROR_BYTES_MAX)))
   }
   if (encoded === undefined) return [writer.finish()]
+  // Calls and answers are kept, to be sent later or again.
+  if (hasOwnedFrames) encoded.frames.forEach(shareFrame)
   return [writer.bytes(utf8(encoded.text)).finish(), ...encoded.frames]
 }
 

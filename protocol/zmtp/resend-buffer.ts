@@ -3,7 +3,7 @@
 // Spec: zmtp.md 8.
 
 import { NO_BYTES } from '../base/bytes.ts'
-import { confirmFrame, hasOwnedFrames } from '../base/frame-ownership.ts'
+import { confirmFrame, hasOwnedFrames, shareFrame } from '../base/frame-ownership.ts'
 import {
   COMMAND,
   LONG,
@@ -103,7 +103,9 @@ export class KeptFrames {
         // A large body is a separate part, which follows that of its header.
         const isApart = at + size > part.length
         const body = isApart ? (parts[++index] as Uint8Array) : part.subarray(at, at + size)
-        if (!isApart) at += size
+        // Two connections have that body from now on, and both could confirm it.
+        if (isApart) shareFrame(body)
+        else at += size
         if ((flags & COMMAND) !== 0) continue
         frames.push(body)
         if ((flags & MORE) !== 0) continue

@@ -2,6 +2,7 @@
 // Spec: calls.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { shareAllFrames } from '../../../protocol/base/frame-ownership.ts'
 import type { Synced } from '../../../protocol/peers/member-sync.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { type CallSite, Scope } from '../kit.ts'
@@ -57,6 +58,8 @@ export class CallToAll {
   }
 
   #beginSearch(): void {
+    // The arguments are encoded only when a server turns up, and may contain any received frame.
+    shareAllFrames()
     const { lyre } = this.#hub
     const { findMs, timeoutMs, signal } = this.#target
     const scope = Scope.overRestarts(lyre, signal)
