@@ -10,7 +10,7 @@ interface Detachable {
 export const CAN_FREE: boolean = 'transfer' in ArrayBuffer.prototype
 
 /** Freeing a smaller buffer takes longer than collecting it. */
-const FREE_BYTES_MIN = 16_384
+export const FREE_BYTES_MIN = 16_384
 
 /**
  * Frees the buffer of `bytes`, which makes all its views empty. The caller has to be its only user,

@@ -18,6 +18,8 @@ export interface Cipher {
   sealParts?(message: Uint8Array, nonce: Uint8Array, key: Uint8Array): readonly Uint8Array[]
   /** @returns undefined if the bytes were sealed with another key or nonce, were changed, or are too few. */
   open(sealed: Uint8Array, nonce: Uint8Array, key: Uint8Array): Uint8Array | undefined
+  /** Whether all results have buffers of their own, which Lyre may free. Default: false. */
+  readonly returnsNewMemory?: boolean
 }
 
 /** The operations. None of them keeps or changes its arguments. Only machines with a device key need the signatures. */

@@ -4,6 +4,7 @@
 
 import { utf8, Writer } from '../base/bytes.ts'
 import { TamperError, WireError } from '../base/errors.ts'
+import { CAN_FREE, freeBuffer } from '../base/free-buffer.ts'
 import { type Allocate, FrameReader } from '../zmtp/frame-reader.ts'
 import type { Seal } from '../zmtp/mechanism.ts'
 import type { Prove } from '../zmtp/session-mechanism.ts'
@@ -44,6 +45,7 @@ interface Direction {
 
 /** Puts our bytes into records, and takes those of the other side out. */
 export class CurveRecords implements Seal {
+  readonly returnsNewMemory: boolean
   readonly #cipher: Cipher
   readonly #output: Direction
   readonly #input: Direction
@@ -55,6 +57,8 @@ export class CurveRecords implements Seal {
     this.#reader = new FrameReader(allocate)
     // The other side has proved its key, and records are short.
     this.#reader.trust()
+    this.returnsNewMemory = cipher.returnsNewMemory === true
+    if (this.returnsNewMemory) this.#reader.reuseWindow()
     const { client, server } = keysOf(prove, session)
     const isClient = session.side === 'client'
     this.#output = { key: isClient ? client : server, nonce: new Uint8Array(NONCE_BYTES) }
@@ -97,7 +101,10 @@ export class CurveRecords implements Seal {
   open(): Uint8Array | undefined {
     if (!this.#next()) return undefined
     const { key, nonce } = this.#input
-    const frames = this.#cipher.open(this.#reader.body(), nonce, key)
+    const record = this.#reader.body()
+    const frames = this.#cipher.open(record, nonce, key)
+    // A record that arrived in pieces has a buffer of its own.
+    if (CAN_FREE && this.returnsNewMemory) freeBuffer(record)
     if (frames === undefined) {
       throw new TamperError('curve.md 6.4', 'encrypted data was changed on its way')
     }

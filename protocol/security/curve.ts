@@ -101,6 +101,10 @@ class LateSeal implements Seal {
     return this.traffic?.unreadBytes ?? 0
   }
 
+  get returnsNewMemory(): boolean {
+    return this.traffic?.returnsNewMemory === true
+  }
+
   /** Once true, it stays true, because the dropped frames would leave a gap in the stream. */
   get hasLapsed(): boolean {
     this.#hasLapsed ||= this.#isValid?.() === false

@@ -4,7 +4,7 @@
 import { NO_BYTES } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { OWNED_BYTES_MIN } from '../base/frame-ownership.ts'
-import { CAN_FREE } from '../base/free-buffer.ts'
+import { CAN_FREE, freeBuffer } from '../base/free-buffer.ts'
 import type { MemoryBudget } from './memory-budget.ts'
 
 // The bits of a frame's first byte. Other bits are ignored, as by libzmq (zmtp.md 3.1).
@@ -39,6 +39,8 @@ const LARGE_COPIED_BYTES = 32_768
 const QUIET_BYTES_MAX = 512
 /** An incomplete body of at least this size gets memory of its own. A smaller one stays in the input until the rest arrives. */
 const GATHER_BYTES_MIN = 512
+/** At most this many short frames are copied out of bytes, so that those can be freed. */
+const COPIES_MAX = 8
 const NO_BUFFER = NO_BYTES.buffer
 /**
  * Allocates a Uint8Array with its own ArrayBuffer. The bytes may be uninitialized, because zeroing them made messages of 1 KiB to 1 MiB
@@ -89,6 +91,9 @@ export class FrameReader {
   /** The frame whose memory room() returned. */
   #target: Gathered | undefined
   #isQuiet = false
+  #reusesWindow = false
+  /** Above 0 while #memory is disposable, and no view of it was handed out. */
+  #copiesLeft = 0
   #bodyStart = 0
   #budget: MemoryBudget | undefined
   #windowBytesMax = WINDOW_BYTES_MIN
@@ -101,9 +106,13 @@ export class FrameReader {
     this.#largeBytes = copiesViews ? LARGE_COPIED_BYTES : LARGE_BYTES
   }
 
-  /** Takes the next bytes. They belong to the reader from now on. */
-  add(octets: Uint8Array): void {
+  /**
+   * Takes the next bytes. They belong to the reader from now on.
+   * @param isDisposable whether the reader may free them if no frame is a view of them.
+   */
+  add(octets: Uint8Array, isDisposable = false): void {
     if (octets.length === 0) return
+    this.#copiesLeft = isDisposable ? COPIES_MAX : 0
     this.#isQuiet = octets.length <= QUIET_BYTES_MAX
     if (!this.#isQuiet) this.#windowBytes = Math.max(this.#windowBytes, WINDOW_BYTES_MIN)
     const left = this.#to - this.#from
@@ -133,6 +142,7 @@ export class FrameReader {
       return new Uint8Array(gathered.body.buffer, gathered.have)
     }
     this.#target = undefined
+    if (this.#reusesWindow) return this.#reusedRoom()
     const left = this.#to - this.#from
     const free = this.#isWindow ? this.#memory.length - this.#to : 0
     if (this.#windowBytes === 0 && free < QUIET_BYTES_MAX) return undefined
@@ -152,12 +162,36 @@ export class FrameReader {
     return new Uint8Array(this.#memory.buffer, this.#to)
   }
 
+  /** Moves the unread bytes to the front of the window. @returns the memory behind them. */
+  #reusedRoom(): Uint8Array | undefined {
+    const left = this.#to - this.#from
+    if (this.#windowBytes === 0 && left === 0) return undefined
+
+    const memory = this.#memory
+    const bytes = Math.max(WINDOW_BYTES_MIN, this.#windowBytes, 2 * this.#wantedBytes)
+    if (this.#isWindow && memory.length >= bytes && left < memory.length) {
+      if (this.#from > 0) memory.copyWithin(0, this.#from, this.#to)
+    } else {
+      this.#use(this.#allocate(Math.max(bytes, 2 * left)))
+      this.#memory.set(memory.subarray(this.#from, this.#to))
+      if (this.#isWindow) freeBuffer(memory)
+    }
+
+    this.#isWindow = true
+    this.#isLent = true
+    this.#from = 0
+    this.#to = left
+    return new Uint8Array(this.#buffer, left)
+  }
+
   /** `count` bytes were read into the memory that room() returned. */
   filled(count: number): void {
     this.#isLent = false
     this.#isQuiet = count <= QUIET_BYTES_MAX
     if (this.#target !== undefined) {
       this.#target.have += count
+      // The last few bytes of a record do not make a link quiet, or it would never get a window.
+      if (this.#reusesWindow) this.#isQuiet = false
       return
     }
     this.#to += count
@@ -199,6 +233,11 @@ export class FrameReader {
     this.#windowBytesMax = WINDOW_BYTES_MAX
   }
 
+  /** Promises that frames are short, and that each body is used at once and never again. */
+  reuseWindow(): void {
+    this.#reusesWindow = true
+  }
+
   /** Drops the incomplete frame, and gives its memory back to the budget. */
   dropFrame(): void {
     this.#budget?.giveBack(this.#gathered?.aheadBytes ?? 0)
@@ -235,7 +274,7 @@ export class FrameReader {
     if (size > sizeMax) {
       throw new WireError('zmtp.md 3.3', `a frame of ${size} bytes, limit ${sizeMax}`)
     }
-    if (size >= this.#largeBytes) this.#windowBytes = WINDOW_BYTES_MIN
+    if (size >= this.#largeBytes && !this.#reusesWindow) this.#windowBytes = WINDOW_BYTES_MIN
     if (left - headerBytes >= size) {
       this.flags = flags
       this.octets = memory
@@ -243,10 +282,11 @@ export class FrameReader {
       this.end = this.start + size
       this.#from = this.end
       this.#wantedBytes = 0
+      if (this.#copiesLeft > 0) this.#copyOut()
       return true
     }
     const waitsBytes = this.#isWindow ? this.#memory.length / 2 : GATHER_BYTES_MIN
-    if (size < waitsBytes) {
+    if (size < waitsBytes || (this.#reusesWindow && this.#isWindow)) {
       this.#wantedBytes = headerBytes + size
       return this.#rest()
     }
@@ -284,6 +324,7 @@ export class FrameReader {
     if (this.octets !== memory) this.octets = memory
     this.start = start
     this.end = end
+    this.#copiesLeft = 0
     this.#bodyStart = bodyStart
     this.#from = bodyEnd
     this.#wantedBytes = 0
@@ -294,6 +335,16 @@ export class FrameReader {
   second(): Uint8Array {
     const start = this.#bodyStart
     return new Uint8Array(this.#buffer, this.#offset + start, this.#from - start)
+  }
+
+  /** Copies a short frame, so that a header between two large bodies does not keep #memory. */
+  #copyOut(): void {
+    const size = this.end - this.start
+    this.#copiesLeft = size < GATHER_BYTES_MIN ? this.#copiesLeft - 1 : 0
+    if (this.#copiesLeft === 0) return
+    this.octets = this.#memory.slice(this.start, this.end)
+    this.start = 0
+    this.end = size
   }
 
   #use(memory: Uint8Array): void {
@@ -307,6 +358,7 @@ export class FrameReader {
     this.octets = NO_BYTES
     if (this.#from === this.#to && !this.#isLent && (this.#isQuiet || !this.#isWindow)) {
       if (this.#isQuiet) this.#windowBytes = 0
+      if (this.#isWindow ? this.#reusesWindow : this.#copiesLeft > 0) freeBuffer(this.#memory)
       this.#memory = NO_BYTES
       this.#buffer = NO_BUFFER
       this.#isWindow = false

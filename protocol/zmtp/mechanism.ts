@@ -50,6 +50,8 @@ export interface Seal {
   readonly unreadBytes?: number
   /** Whether the other side has lost its permission since the handshake. No traffic passes then. Default: false. */
   readonly hasLapsed?: boolean
+  /** Whether the connection may free the results of seal() and open(). Default: false. */
+  readonly returnsNewMemory?: boolean
 }
 
 /**

@@ -6,6 +6,7 @@
 import { assert } from '../base/assert.ts'
 import { fromUtf8, NO_BYTES, Reader, utf8, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
+import { CAN_FREE } from '../base/free-buffer.ts'
 import { SealedTraffic } from './encrypted-traffic.ts'
 import { type Allocate, COMMAND, COMMAND_BYTES_MAX, FrameReader, MORE } from './frame-reader.ts'
 import { encodeMessage, FrameWriter } from './frame-writer.ts'
@@ -415,6 +416,7 @@ export class ZmtpConnection {
 
   /** Call this after passing all of pollOutput() to the stream. @param isTaken true if the stream has finished with those buffers. */
   release(isTaken: boolean): void {
+    if (CAN_FREE) this.#sealed?.release(isTaken)
     if (this.#output === undefined) return
     this.#output.release(isTaken)
     this.#freeOutput()
@@ -429,6 +431,7 @@ export class ZmtpConnection {
 
   /** The stream no longer needs the memory that pollOutput() returned. */
   drained(): void {
+    this.#sealed?.drained()
     this.#output?.drained()
   }
 

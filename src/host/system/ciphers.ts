@@ -34,6 +34,7 @@ export async function loadCiphers(): Promise<Ciphers> {
 }
 
 const record: Cipher = {
+  returnsNewMemory: true,
   sealParts(message, nonce, key) {
     const cipher = nodeCrypto().createCipheriv(RECORD, key, nonce, OPTIONS)
     const sealed = cipher.update(message)
