@@ -30,7 +30,7 @@ export function chosenProject(
 export async function buildForSimulation(file: string, io: ProcessIo): Promise<void> {
   const project = readProject(file)
   try {
-    await buildProject(project, io)
+    await buildProject(project, { ...io, variables: withoutInspector(io.variables) })
   } catch (cause) {
     // Any other error would give exit code 1, which means that a check has failed.
     throw new UsageError((cause as Error).message, { cause })
@@ -43,6 +43,14 @@ export async function buildForSimulation(file: string, io: ProcessIo): Promise<v
   const names = project.programs.filter(({ kind }) => kind === 'lyre').map(({ name }) => name)
   if (names.length === 0) return
   io.errors.write(`the simulator runs no commands of Lyre, so it leaves out ${names.join(', ')}\n`)
+}
+
+/** With --inspect-brk in NODE_OPTIONS, the compiler would wait for a debugger of its own. */
+function withoutInspector(variables: ProcessIo['variables']): ProcessIo['variables'] {
+  const { NODE_OPTIONS: options } = variables
+  if (options === undefined) return variables
+  const flags = /(?<!\S)--inspect(-brk|-wait)?(=\S+)?(?!\S)/g
+  return { ...variables, NODE_OPTIONS: options.replace(flags, '') }
 }
 
 function lacksSourceMaps({ build, root, app, programs }: Project): boolean {
