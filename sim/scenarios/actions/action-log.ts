@@ -47,6 +47,8 @@ export class ActionLog {
   readonly #entries = new Map<string, Entry>()
   /** The source locations of each known stack, because formatting a stack is slow. */
   readonly #sites = new Map<string, readonly string[]>()
+  /** How many frames tell the known stacks of a function apart, because each one costs time. */
+  readonly #depths = new Map<string, number>()
   readonly #burst = new Map<string, number>()
   #burstAt = 0
   #isIgnoring = false
@@ -87,7 +89,8 @@ export class ActionLog {
   add(name: string, action: BegunAction): void {
     const at = this.#now()
     if (this.#isIgnoring || this.#isInBurst(at, name, action)) return
-    const frames = captureStack(action.method, (_, raw) => raw) as NodeJS.CallSite[]
+    const depth = this.#depths.get(action.id) ?? FRAMES_MAX
+    const frames = captureStack(action.method, depth, (_, raw) => raw) as NodeJS.CallSite[]
     const describe = action.prepare(frames)
     if (describe === undefined) return
 
@@ -112,22 +115,30 @@ export class ActionLog {
   }
 
   #sitesOf(frames: readonly NodeJS.CallSite[], action: BegunAction): readonly string[] {
-    const { method, skipped = 0 } = action
+    const { method, id, skipped = 0 } = action
     const key = `${frames[0]?.getFileName()} ${frames.map((frame) => frame.getPosition()).join()}`
     const known = this.#sites.get(key)
     if (known !== undefined) return known
 
-    const lines = String(captureStack(method, Error.prepareStackTrace)).split('\n')
+    const lines = String(captureStack(method, FRAMES_MAX, Error.prepareStackTrace)).split('\n')
     const sites = ownSites({ stack: lines.slice(1 + skipped).join('\n') }).slice(0, SITES_MAX)
     this.#sites.set(key, sites)
+
+    // One frame beyond the outermost site shows when that line gets another caller.
+    const depth = lines.findLastIndex((line) => line.includes(sites.at(-1) ?? '')) + 1
+    this.#depths.set(id, Math.max(depth, this.#depths.get(id) ?? 0))
     return sites
   }
 }
 
 /** The stack of the caller of `method`, as `format` returns it. */
-function captureStack(method: unknown, format: typeof Error.prepareStackTrace): unknown {
+function captureStack(
+  method: unknown,
+  depth: number,
+  format: typeof Error.prepareStackTrace,
+): unknown {
   const { stackTraceLimit, prepareStackTrace } = Error
-  Error.stackTraceLimit = FRAMES_MAX
+  Error.stackTraceLimit = depth
   Error.prepareStackTrace = format
   try {
     const holder: { stack?: unknown } = {}
