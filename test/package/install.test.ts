@@ -3,7 +3,17 @@
 import { cpSync, existsSync, readdirSync, readFileSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import { pack, ROOT, runProgram, succeed, TIMEOUT_MS, temporaryFolder, write } from './project.ts'
+import { freePort } from '../support/nodes.ts'
+import {
+  pack,
+  ROOT,
+  runProgram,
+  SPOKEN,
+  succeed,
+  TIMEOUT_MS,
+  temporaryFolder,
+  write,
+} from './project.ts'
 
 const PREPARE = 'tools/build/prepare.mjs'
 const PACKING = 'tools/build/packing.mjs'
@@ -12,6 +22,10 @@ const AUTHOR = ['-c', 'user.name=nobody', '-c', 'user.email=nobody@example.inval
 
 t.setTimeout(TIMEOUT_MS)
 const checkout = await createCheckout(t)
+const npmVersion = Number.parseInt(await succeed(ROOT, 'npm', ['--version']), 10)
+// CI runs this file with two versions of npm, and must not get the same one twice.
+const { LYRE_NPM_VERSION } = process.env
+if (LYRE_NPM_VERSION) t.equal(npmVersion, Number(LYRE_NPM_VERSION), 'the wanted npm runs')
 
 /** The current sources, committed or not, in a new repository. */
 async function createCheckout(t: Pick<Test, 'teardown'>): Promise<string> {
@@ -28,12 +42,15 @@ async function createCheckout(t: Pick<Test, 'teardown'>): Promise<string> {
 }
 
 /** Installs Lyre from a source in an empty project. Returns the folder of the package. */
-async function install(t: Test, source: string): Promise<string> {
+async function install(t: Test, source: string, flags: string[] = []): Promise<string> {
   const project = temporaryFolder(t)
   write(project, { 'package.json': '{ "private": true }' })
-  await succeed(project, 'npm', ['install', ...QUIET, source])
-  const program = `const { createLyre } = require('lyre'); console.log(createLyre({ name: 'ada' }).name)`
-  t.equal(await succeed(project, process.execPath, ['-e', program]), 'ada\n', 'a program runs')
+  await succeed(project, 'npm', ['install', ...QUIET, ...flags, source])
+
+  cpSync(join(ROOT, 'test/package/conversation.cjs'), join(project, 'conversation.cjs'))
+  write(project, { 'index.js': "require('./conversation.cjs').tell(require('lyre'))" })
+  const args = ['index.js', String(await freePort()), 'sealed']
+  t.equal(await succeed(project, process.execPath, args), `${SPOKEN}\n`, 'two nodes talk')
   t.match(await succeed(project, 'npx', ['lyre', '--version']), /^\d/, 'the command runs')
   return join(project, 'node_modules/lyre')
 }
@@ -44,7 +61,8 @@ function filesIn(folder: string): string[] {
 
 t.test('npm installs the same files from git and from a tarball', async (t) => {
   const fromTarball = await install(t, await pack(t))
-  const fromGit = await install(t, `git+file://${checkout}`)
+  const flags = npmVersion >= 12 ? ['--allow-git=root'] : []
+  const fromGit = await install(t, `git+file://${checkout}`, flags)
   t.same(filesIn(fromGit), filesIn(fromTarball))
 })
 
@@ -52,8 +70,12 @@ t.test('npm reports a checkout that it cannot build', async (t) => {
   const project = temporaryFolder(t)
   write(project, { 'package.json': '{ "private": true }' })
   const { code, stderr } = await runProgram(project, 'npm', ['install', ...QUIET, checkout])
-  t.not(code, 0)
-  t.match(stderr, 'run "npm install" first')
+  if (npmVersion >= 12) {
+    t.match(stderr, `(prepare: node ${PREPARE})`, 'npm names the script that it has blocked')
+  } else {
+    t.not(code, 0)
+    t.match(stderr, 'run "npm install" first')
+  }
 })
 
 t.test('npm install without development dependencies builds nothing', async (t) => {
