@@ -39,6 +39,9 @@ const TEXT_OPTIONS = 'src/node/flag-options.ts'
 /** Reads a JSON Schema, so that the command shows the same fields as the dashboard. */
 const FIELDS = 'protocol/descriptions/fields.ts'
 
+/** Small helpers that know nothing of nodes, so the command hides no gap in the API with them. */
+const HELPERS = 'protocol/base/short-lists.ts protocol/base/plain-data.ts'
+
 /** Of Lyre, these folders import only their own files and what is listed. */
 const IMPORTS_ONLY = {
   'src/host/system/': 'src/host/host.ts src/host/socket-host.ts src/errors.ts src/host/disk/',
@@ -54,9 +57,9 @@ const IMPORTS_ONLY = {
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
   [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/reporting/ src/node/security/ sim/scenarios/files/`,
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} project/ json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
+  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} project/ json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
   'cli/shared/': `src/index.ts ${TEXT_OPTIONS} project/ json/ cli/terminal/`,
-  'cli/terminal/': 'src/index.ts json/',
+  'cli/terminal/': `src/index.ts ${HELPERS} json/`,
   'test/protocol/': 'protocol/ test/',
 }
 

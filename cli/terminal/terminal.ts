@@ -3,6 +3,7 @@
 import { emitKeypressEvents } from 'node:readline'
 import type { ReadStream, WriteStream } from 'node:tty'
 import type { LongJson } from '../../json/json-writer.ts'
+import { withMore } from '../../protocol/base/short-lists.ts'
 import { UsageError } from '../../src/index.ts'
 import type { ColourDepth } from './colours.ts'
 import { control, visible } from './control-characters.ts'
@@ -295,10 +296,7 @@ class Screen {
           .trimEnd(),
       )
     }
-    if (candidates.length > shown.length) {
-      rows.push(`and ${candidates.length - shown.length} more`)
-    }
-    this.print(rows.join('\n'))
+    this.print(withMore(rows, candidates.length - shown.length).join('\n'))
   }
 
   #suspend(): void {

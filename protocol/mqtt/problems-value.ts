@@ -2,6 +2,7 @@
 // Spec: home-assistant.md 2.4.
 
 import { cut } from '../base/bytes.ts'
+import { withMore } from '../base/short-lists.ts'
 import { type Problem, wholeTextOf } from '../status/status.ts'
 
 /** The key of the value. */
@@ -25,10 +26,9 @@ export interface ProblemsValue {
 
 /** @param problems the worst first. */
 export function valueOfProblems(problems: readonly Problem[], omittedCount = 0): ProblemsValue {
-  const more = omittedCount > 0 ? [`and ${omittedCount} more`] : []
   return {
     isFailing: problems.some(({ severity }) => severity === 'problem'),
-    text: [...problems.map(wholeTextOf), ...more].join(' | ') || 'ok',
+    text: withMore(problems.map(wholeTextOf), omittedCount).join(' | ') || 'ok',
     list: problems.map(({ ageMs: _, ...problem }) => problem),
   }
 }

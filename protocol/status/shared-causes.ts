@@ -1,5 +1,6 @@
 // Merges the reports of several nodes about the same cause, for `lyre status` and the dashboard.
 
+import { listFirst } from '../base/short-lists.ts'
 import type { Problem } from './status.ts'
 
 /** A fault of one machine, device or role, and the nodes that have noticed it. */
@@ -53,7 +54,5 @@ export function sharedCausesOf<Told extends Report>(
 
 /** Such as `noticed by door, pump`. */
 export function describeNoticers({ noticedBy }: SharedCause<unknown>): string {
-  const moreCount = noticedBy.length - NAMES_MAX
-  const more = moreCount > 0 ? ` and ${moreCount} more` : ''
-  return `noticed by ${noticedBy.slice(0, NAMES_MAX).join(', ')}${more}`
+  return `noticed by ${listFirst(noticedBy, NAMES_MAX)}`
 }

@@ -1,5 +1,6 @@
 // Finds the peer that a program has named.
 
+import { listFirst } from '../../protocol/base/short-lists.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import { UsageError } from '../errors.ts'
 import { shown } from './argument-checks.ts'
@@ -15,7 +16,9 @@ export function peerNamed(peers: readonly Peer[], name: unknown): Peer {
   if (found === undefined) throw new UsageError(describeAbsence(peers, name))
   if (others.length === 0) return found
   const uuids = [found, ...others].map(({ uuid }) => uuid)
-  throw new UsageError(`${uuids.length} peers are called ${name}: use a uuid, ${listOf(uuids)}`)
+  throw new UsageError(
+    `${uuids.length} peers are called ${name}: use a uuid, ${listFirst(uuids, LISTED_MAX)}`,
+  )
 }
 
 /** The name of a node that is given as a peer, as the uuid of a present peer, or by name. A node given by name may be absent. */
@@ -29,10 +32,5 @@ export function nameOfNode(
 /** Such as `bob is not here. Here: carol`. */
 export function describeAbsence(peers: readonly Peer[], name: string): string {
   const names = [...new Set(peers.map((peer) => peer.name))].sort()
-  return `${name} is not here. ${names.length === 0 ? 'No peer is' : `Here: ${listOf(names)}`}`
-}
-
-function listOf(words: readonly string[]): string {
-  const moreCount = words.length - LISTED_MAX
-  return words.slice(0, LISTED_MAX).join(', ') + (moreCount > 0 ? ` and ${moreCount} more` : '')
+  return `${name} is not here. ${names.length === 0 ? 'No peer is' : `Here: ${listFirst(names, LISTED_MAX)}`}`
 }

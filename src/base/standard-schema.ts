@@ -1,6 +1,7 @@
 // Standard Schema (https://standardschema.dev): what validators such as those of Zod, Valibot and ArkType have in common.
 
 import { formatPath } from '../../protocol/base/plain-data.ts'
+import { andMore } from '../../protocol/base/short-lists.ts'
 
 /** The result of a validator. */
 export type SchemaResult<Output> =
@@ -38,8 +39,7 @@ const ISSUES_MAX = 10
 /** Such as "arguments[0].colour: Required; arguments[1]: Too small". */
 export function formatIssues(issues: readonly SchemaIssue[], root: string): string {
   const texts = [...issues].slice(0, ISSUES_MAX).map((issue) => formatIssue(issue, root))
-  const rest = issues.length - texts.length
-  return [...texts, ...(rest > 0 ? [`and ${rest} more`] : [])].join('; ')
+  return texts.join('; ') + andMore(issues.length - texts.length, '; ')
 }
 
 function formatIssue({ message, path }: SchemaIssue, root: string): string {

@@ -1,5 +1,6 @@
 // Lets a library wait for the answers of all members of a group, and name the members that have not answered.
 
+import { listFirst } from '../../protocol/base/short-lists.ts'
 import type { Synced } from '../../protocol/peers/member-sync.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import { TimeoutError, UsageError } from '../errors.ts'
@@ -41,7 +42,6 @@ export function doubtOf(
 function describeSilent(peers: readonly Peer[]): string | undefined {
   if (peers.length === 0) return undefined
   const names = peers.map(({ name }) => name).sort()
-  const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : ''
   const verb = names.length === 1 ? 'has' : 'have'
-  return `${names.slice(0, NAMES_MAX).join(', ')}${more} ${verb} not answered`
+  return `${listFirst(names, NAMES_MAX)} ${verb} not answered`
 }

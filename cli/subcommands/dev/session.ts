@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline'
 import { isDeepStrictEqual } from 'node:util'
 import type { Project } from '../../../project/model.ts'
 import { readProject } from '../../../project/read.ts'
+import { andMore } from '../../../protocol/base/short-lists.ts'
 import { hideSecrets } from '../../../src/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { buildProject } from '../../shared/project-build.ts'
@@ -173,7 +174,7 @@ export class DevSession {
 
   #formatPaths(paths: readonly string[]): string {
     const shown = paths.slice(0, 3).map((path) => relative(this.#project.root, path))
-    return shown.join(', ') + (paths.length > 3 ? ` and ${paths.length - 3} more` : '')
+    return shown.join(', ') + andMore(paths.length - shown.length)
   }
 
   #print(line: string, name?: string): void {

@@ -1,6 +1,7 @@
 // `lyre doctor` turns the diagnostics of its node and the facts about the machine into findings. These functions are pure. Findings
 // that need only a node come from findingsOf() of the API. This file adds those that need facts about the machine.
 
+import { andMore } from '../../../protocol/base/short-lists.ts'
 import { type Evidence, type Finding, findingsOf, worstFirst } from '../../../src/index.ts'
 import type { Facts, Firewall } from './machine-facts.ts'
 import { allowOn, type Ports, remedyOn } from './platform-remedies.ts'
@@ -238,7 +239,7 @@ function ofFirewalls(examined: Examined, found: readonly Finding[]): Diagnosis[]
   return firewalls.map((firewall): Diagnosis => {
     const { kind, rules } = firewall
     const shown = rules.slice(0, RULES_MAX).join('; ')
-    const more = rules.length > RULES_MAX ? `; and ${rules.length - RULES_MAX} more` : ''
+    const more = andMore(rules.length - RULES_MAX, '; ')
     const ports = examined.mailboxPorts
     const isOut = rules.some((rule) => /output/i.test(rule))
     const isTables = kind === 'iptables' || kind === 'ip6tables'

@@ -1,6 +1,7 @@
 // `lyre feed append`: adds a value, or each line of standard input, and then gives other nodes time to fetch the entries.
 
 import { parseData } from '../../../json/argument-parser.ts'
+import { andMore } from '../../../protocol/base/short-lists.ts'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import { DeliveryError, type Feed, openFeed } from '../../../src/libraries/feeds/index.ts'
 import { formatDuration, parseDuration, SCAN_WAIT_MS } from '../../shared/flags.ts'
@@ -226,10 +227,7 @@ async function appendLines(
       failures.get(reason)?.push(lineCount)
     }
     for (const [reason, [first, ...others]] of failures) {
-      printError(
-        `line ${first}${others.length > 0 ? ` and ${others.length} more` : ''}: ${reason}`,
-        [],
-      )
+      printError(`line ${first}${andMore(others.length)}: ${reason}`, [])
       isWhole = false
     }
     await output.ready()

@@ -1,6 +1,7 @@
 // Prints the output of `lyre share`: its versions, and the machines that fetch them.
 
 import type { JsonLine } from '../../../json/event-lines.ts'
+import { withMore } from '../../../protocol/base/short-lists.ts'
 import type { FleetFailure, FleetMember, Share } from '../../../src/libraries/files/index.ts'
 import { pluralize } from '../../shared/event-formatter.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
@@ -137,5 +138,5 @@ function entriesOf({ reason: reported, entries, more }: FleetFailure): string[] 
     ({ name, reason }) => !reported.includes(name) || !reported.includes(reason),
   )
   const lines = unnamed.map(({ name, reason }) => `${sanitize(name)}: ${sanitize(reason)}`)
-  return more > 0 ? [...lines, `and ${more} more`] : lines
+  return withMore(lines, more)
 }

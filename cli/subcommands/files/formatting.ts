@@ -1,5 +1,6 @@
 // Formats versions, machines and omitted entries for the terminal.
 
+import { andMore } from '../../../protocol/base/short-lists.ts'
 import type { FailedEntry } from '../../../src/libraries/files/index.ts'
 import { compareTexts, sorted } from '../../shared/sort-order.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
@@ -24,7 +25,7 @@ export function describeOmissions(entries: readonly FailedEntry[]): string[] {
 
 /** The first names, and how many more there are. */
 export function listOf(names: readonly string[]): string {
-  const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : ''
+  const more = andMore(names.length - NAMES_MAX)
   return sanitize(sorted(names).slice(0, NAMES_MAX).join(', ')) + more
 }
 

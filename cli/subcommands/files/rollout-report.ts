@@ -1,6 +1,7 @@
 // Prints the output of `lyre deploy`: its version, and the progress of the machines.
 
 import type { JsonLine } from '../../../json/event-lines.ts'
+import { andMore } from '../../../protocol/base/short-lists.ts'
 import type { Peer, StatusWatch } from '../../../src/index.ts'
 import type { Rollout, RolloutMachine } from '../../../src/libraries/files/index.ts'
 import { pluralize } from '../../shared/event-formatter.ts'
@@ -213,7 +214,7 @@ export class RolloutReport {
     if (isHere && putAside !== undefined && !former?.includes(JSON.stringify(putAside))) {
       const more = putAside.count - putAside.names.length
       print(
-        `${name} has put aside ${listOf(putAside.names)}${more > 0 ? ` and ${more} more` : ''}: ${sanitize(putAside.reason)}`,
+        `${name} has put aside ${listOf(putAside.names)}${andMore(more)}: ${sanitize(putAside.reason)}`,
       )
     }
     return now

@@ -1,5 +1,6 @@
 // Combines the status replies of all peers: a row for each node, including missing ones, and whether the result is complete.
 
+import { listFirst } from '../../../protocol/base/short-lists.ts'
 import type { Device, Lyre, Peer, PeerStatus, Problem } from '../../../src/index.ts'
 import { type SharedCause, sharedCausesOf } from '../../../src/index.ts'
 import { pluralize } from '../../shared/event-formatter.ts'
@@ -189,8 +190,5 @@ function doubtsOf(
 }
 
 function listOf(names: readonly string[]): string {
-  const moreCount = names.length - NAMES_MAX
-  return (
-    sorted(names).slice(0, NAMES_MAX).join(', ') + (moreCount > 0 ? ` and ${moreCount} more` : '')
-  )
+  return listFirst(sorted(names), NAMES_MAX)
 }

@@ -1,6 +1,7 @@
 // `lyre status`: what is wrong in the whole installation, in one table and in the exit code.
 
 import type { Project } from '../../../project/model.ts'
+import { withMore } from '../../../protocol/base/short-lists.ts'
 import {
   describeNoticers,
   findingsOf,
@@ -296,10 +297,10 @@ function linesOf(row: Row): string[][] {
   const isSound =
     descriptions.length + omittedCount === 0 && (state === 'warning' || state === 'problem')
   const word = WORDS[isSound ? 'ok' : state]
+  const lines = descriptions.map((line) => (state === 'missing' ? `missing: ${line}` : line))
   const states = [
     ...(word === undefined || (state === 'missing' && descriptions.length > 0) ? [] : [word]),
-    ...descriptions.map((line) => (state === 'missing' ? `missing: ${line}` : line)),
-    ...(omittedCount > 0 ? [`and ${omittedCount} more`] : []),
+    ...withMore(lines, omittedCount),
   ]
   const up = uptimeMs === null ? '-' : durationOf(uptimeMs)
   const node = [name, device?.name ?? '-', lyreVersion ?? '-', up, version ?? '-'].map((cell) =>

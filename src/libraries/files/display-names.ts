@@ -1,5 +1,6 @@
 // Formats the names of offers, entries and versions for messages.
 
+import { andMore } from '../../../protocol/base/short-lists.ts'
 import type { LeftOutEntry } from '../../../protocol/files/files.ts'
 
 /** Titles are truncated, because they are sent in live values. */
@@ -17,8 +18,7 @@ export function titleOf(names: readonly string[]): string {
 /** Formats the first few entries with their reasons: `app/run.log (it changes all the time) and 2 more`. */
 export function listOf(entries: readonly LeftOutEntry[]): string {
   const named = entries.slice(0, NAMES_MAX).map(({ name, reason }) => `${name} (${reason})`)
-  const more = entries.length > NAMES_MAX ? ` and ${entries.length - NAMES_MAX} more` : ''
-  return named.join(', ') + more
+  return named.join(', ') + andMore(entries.length - NAMES_MAX)
 }
 
 /** The abbreviated id of a version, for messages. */

@@ -2,6 +2,7 @@
 // Spec: files.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { andMore } from '../../../protocol/base/short-lists.ts'
 import type { FilesProblem } from '../../../protocol/files/files.ts'
 import { readStatus, statusKey } from '../../../protocol/files/fleet.ts'
 import { knownValues, type Scope, type WarningOptions } from '../kit.ts'
@@ -62,7 +63,7 @@ export class PeerProblems {
       const names = entries.map(({ name }) => name).join(', ')
       if (names !== '') {
         const start = problem === 'other' ? 'it cannot write' : `${reason}:`
-        reason = `${start} ${names}${more > 0 ? ` and ${more} more` : ''}`
+        reason = `${start} ${names}${andMore(more)}`
       } else if (problem === 'other' && reported) reason = reported
     }
     warnOfOffer(

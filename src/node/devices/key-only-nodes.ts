@@ -2,6 +2,7 @@
 
 import { isLoopback } from '../../../protocol/base/addresses.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { listFirst } from '../../../protocol/base/short-lists.ts'
 import { hostOf } from '../../../protocol/peers/discovery-progress.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { PeerChange } from '../lifecycle/node-part.ts'
@@ -56,8 +57,7 @@ export class KeyOnlyNodes {
       this.#warnings.end('would-refuse')
       return
     }
-    const more = gone.length > NAMES_MAX ? ` and ${gone.length - NAMES_MAX} more` : ''
-    const text = `after lyre devices enforce, nodes that had only the network key in the last day would be locked out: ${gone.sort().slice(0, NAMES_MAX).join(', ')}${more}. Pair their machines and start them once, or run lyre allow key-only join`
+    const text = `after lyre devices enforce, nodes that had only the network key in the last day would be locked out: ${listFirst(gone.sort(), NAMES_MAX)}. Pair their machines and start them once, or run lyre allow key-only join`
     this.#warnings.note('would-refuse', text, {
       subject: 'key-only',
       topic: 'key-only nodes',

@@ -2,6 +2,7 @@
 
 import type { ComponentChildren, VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { andMore } from '../../../protocol/base/short-lists.ts'
 import { inOrder, label } from '../text-formatting.ts'
 
 /** The severity of a row, which is also its CSS class. */
@@ -75,7 +76,7 @@ export function Names({ of }: { readonly of: readonly string[] }): VNode {
       {of
         .slice(0, NAMES_MAX)
         .map((name, index) => [index > 0 && ', ', <Name key={index} of={name} />])}
-      {of.length > NAMES_MAX && ` and ${of.length - NAMES_MAX} more`}
+      {andMore(of.length - NAMES_MAX)}
     </>
   )
 }

@@ -1,5 +1,6 @@
 // Collects the entries that one fetch could not write. A failed entry does not stop the others.
 
+import { andMore } from '../../../../protocol/base/short-lists.ts'
 import type { FailedEntry } from '../../../../protocol/files/fleet.ts'
 import { codeOf, UsageError } from '../../kit.ts'
 import { IncompleteFetchError } from '../errors.ts'
@@ -102,8 +103,7 @@ export function inTheWay(folder: string, names: readonly string[]): IncompleteFe
 }
 
 function listOf(entries: readonly FailedEntry[], format: (entry: FailedEntry) => string): string {
-  const more = entries.length > NAMES_MAX ? ` and ${entries.length - NAMES_MAX} more` : ''
-  return entries.slice(0, NAMES_MAX).map(format).join(', ') + more
+  return entries.slice(0, NAMES_MAX).map(format).join(', ') + andMore(entries.length - NAMES_MAX)
 }
 
 /** Describes an error without the system's message, which contains a local path, because reasons are also sent to the publisher. */

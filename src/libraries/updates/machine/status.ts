@@ -1,5 +1,6 @@
 // Reports updates in the status of a node: the installed versions, and updates that fail, wait or have stopped halfway.
 
+import { andMore } from '../../../../protocol/base/short-lists.ts'
 import type { OfferValue } from '../../../../protocol/files/files.ts'
 import { idOf, type UpdateState } from '../../../../protocol/updates/update-state.ts'
 import { shortId } from '../../files/display-names.ts'
@@ -73,7 +74,7 @@ export class FolderStatus {
     const places = putAside
       .slice(0, NAMES_MAX)
       .map((one) => `${one.name} to ${one.path} (${one.reason})`)
-    const more = putAside.length > NAMES_MAX ? `, and ${putAside.length - NAMES_MAX} more` : ''
+    const more = andMore(putAside.length - NAMES_MAX, ', ')
     scope.emitWarning('update-put-aside', `${text} has put aside ${places.join(', ')}${more}`, {
       topic: topic + id,
     })
@@ -84,7 +85,7 @@ export class FolderStatus {
     const topic = this.#topic
     if (first === undefined) this.#scope.clear('update-step-failed', topic)
     else {
-      const more = others.length > 0 ? `, and ${others.length} more` : ''
+      const more = andMore(others.length, ', ')
       const text = `the updater ${first}${more}. Remove the cause, and deploy again`
       this.#scope.note('update-step-failed', text, { subject: name, topic })
     }

@@ -1,5 +1,6 @@
 // Helpers for the texts of findings.
 
+import { listFirst } from '../../../../protocol/base/short-lists.ts'
 import type { Peer, PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
 import type { Finding, FindingCode } from '../../reporting/finding.ts'
 
@@ -34,8 +35,7 @@ export function peerName({ name, uuid, endpoint }: Peer): string {
 
 /** The first few of a list, and how many more there are. */
 export function listOf(names: readonly string[]): string {
-  const shown = names.slice(0, NAMED_MAX).join(', ')
-  return names.length > NAMED_MAX ? `${shown} and ${names.length - NAMED_MAX} more` : shown
+  return listFirst(names, NAMED_MAX)
 }
 
 /** A count with its singular or plural noun. */
