@@ -1,7 +1,7 @@
 // Converts the data of calls and live values to JSON and back. The forms are documented in docs/reference/pipe.md.
 
 import { UsageError } from '../src/index.ts'
-import { asBuffer, fromBase64 } from './json-reader.ts'
+import { asBuffer, fromStrictBase64 } from './json-reader.ts'
 import { LongJson, longBase64, PIECE_BYTES } from './json-writer.ts'
 
 /** The approximate heap overhead of a value, in addition to its text. */
@@ -40,7 +40,7 @@ export function bytesFromJson(value: unknown, complaint: string): Uint8Array | u
   if (value instanceof Uint8Array) return value
   if (typeof value !== 'object' || value === null || !('base64' in value)) return undefined
   if (Object.keys(value).length > 1) return undefined
-  const bytes = typeof value.base64 === 'string' ? fromBase64(value.base64) : undefined
+  const bytes = typeof value.base64 === 'string' ? fromStrictBase64(value.base64) : undefined
   if (bytes === undefined) throw new UsageError(complaint)
   return bytes
 }

@@ -85,7 +85,7 @@ export function hasOtherKey(given: Uint8Array, keys: readonly string[]): boolean
 }
 
 /** Decodes base64, with or without padding. @returns undefined if it is none. */
-export function fromBase64(text: string): Uint8Array | undefined {
+export function fromStrictBase64(text: string): Uint8Array | undefined {
   const end = text.search(/[^A-Za-z0-9+/]|$/)
   if (/[^=]/.test(text.slice(end))) return undefined
   // Buffer silently ignores leftover bits in the last characters, so check that those characters survive a round trip.
@@ -129,7 +129,7 @@ function takeFrames(json: Buffer, frames: Uint8Array[]): Buffer {
       const isBase64 = opening !== undefined && closing !== undefined
       if (!isBase64 && !isContent) return
       const text = unescaped(json.subarray(start + 1, end - 1))
-      const frame = isBase64 ? fromBase64(text.toString('latin1')) : text
+      const frame = isBase64 ? fromStrictBase64(text.toString('latin1')) : text
       if (frame === undefined) throw new UsageError('the value of "base64" is no base64')
       if (isBase64) take(start - opening.length, end + closing.length, frame)
       else take(start, end, frame)

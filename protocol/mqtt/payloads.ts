@@ -1,6 +1,7 @@
 // The payloads and properties of statuses, values, shouts and calls. Decoders throw a WireError that names the cause.
 // Spec: mqtt.md.
 
+import { fromBase64, toBase64 } from '../base/base64.ts'
 import { concatenate, fromUtf8, isUuid, NO_BYTES, type Uuid, utf8 } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { isObject, mapFields, toPlainData } from '../base/plain-data.ts'
@@ -59,7 +60,7 @@ function jsonOf(plain: unknown): Body {
 }
 
 function base64Of(bytes: Uint8Array): Base64 {
-  return { base64: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')) }
+  return { base64: toBase64(bytes) }
 }
 
 /** Like encodeJson(), but the property `literal` marks real `{"base64":...}` objects, so they do not decode as bytes (mqtt.md 5.5). */
@@ -115,7 +116,7 @@ function withBytes(data: unknown, body: Body): unknown {
   return mapBase64(data, (field, place) => {
     if (literals.has(place)) return field
     try {
-      return Uint8Array.from(atob(field.base64), (character) => character.charCodeAt(0))
+      return fromBase64(field.base64)
     } catch {
       throw new WireError('mqtt.md 5.3', 'the value of "base64" is no base64')
     }

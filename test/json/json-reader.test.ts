@@ -1,7 +1,7 @@
 /** JSON of other programs: its limits, its numbers, and long content. */
 
 import t from 'tap'
-import { fromBase64, parseJson, salvageFields } from '../../json/json-reader.ts'
+import { fromStrictBase64, parseJson, salvageFields } from '../../json/json-reader.ts'
 
 const parse = (json, bytesMax = 2_000) => parseJson(Buffer.from(json), bytesMax)
 
@@ -54,7 +54,7 @@ t.test('doubles pass as any language prints them', async (t) => {
 
 t.test('wrong base64 is refused, also a long run of padding', async (t) => {
   for (const wrong of ['A', 'AB', 'a b', 'AA==AA', '-_-_', `${'='.repeat(5_000_000)}x`]) {
-    t.equal(fromBase64(wrong), undefined, wrong.slice(0, 9))
+    t.equal(fromStrictBase64(wrong), undefined, wrong.slice(0, 9))
   }
 })
 

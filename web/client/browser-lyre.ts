@@ -1,6 +1,7 @@
 // The node API in a browser tab. The server runs the real node, so methods that change something return promises.
 
 import { EventEmitter } from 'eventemitter3'
+import { toBase64 } from '../../protocol/base/base64.ts'
 import { matches } from '../../protocol/base/glob-patterns.ts'
 import { isBytes, toPlainData } from '../../protocol/base/plain-data.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
@@ -19,7 +20,6 @@ import {
 import type { WarningNode } from '../../src/node/reporting/warnings.ts'
 import type { ValueOptions } from '../../src/node/values/values.ts'
 import type { CallStep } from '../shared/call-bridge.ts'
-import { toBase64 } from '../shared/json-encoding.ts'
 import type { TabLine } from '../shared/tab-protocol.ts'
 import { Connection } from './connection.ts'
 import { PeerBook } from './peer-table.ts'

@@ -1,5 +1,6 @@
 // Bytes and errors as JSON, in browsers and in Node.js.
 
+import { fromBase64, toBase64 } from '../../protocol/base/base64.ts'
 import { toPlainData } from '../../protocol/base/plain-data.ts'
 import { fromExactData, toExactData } from '../../protocol/base/tagged-json.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
@@ -15,16 +16,6 @@ export interface ErrorData {
   readonly peer?: Peer | undefined
 }
 
-/** Only Node.js has `Buffer`. Its base64 encoding is many times faster, and the result stays outside the JavaScript heap. */
-declare const Buffer: {
-  from(
-    buffer: ArrayBufferLike,
-    at: number,
-    length: number,
-  ): { toString(encoding: 'base64'): string }
-}
-
-const CHUNK_BYTES = 8_192
 /** Binary data beyond this total goes into separate frames, because one non-Latin-1 character doubles the memory of the JSON string. */
 const INLINE_BYTES_MAX = 4_194_304
 const CLASSES = new Map<string, new (message: string) => Error>([
@@ -32,27 +23,6 @@ const CLASSES = new Map<string, new (message: string) => Error>([
   ['ERR_LYRE_TIMEOUT', TimeoutError],
   ['ERR_LYRE_NETWORK', NetworkError],
 ])
-
-/** Encodes bytes. */
-export function toBase64(bytes: Uint8Array): string {
-  if (typeof Buffer !== 'undefined') {
-    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64')
-  }
-  let text = ''
-  for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
-    text += String.fromCharCode(...bytes.subarray(at, at + CHUNK_BYTES))
-  }
-  return btoa(text)
-}
-
-/** @throws if it is no base64. */
-function fromBase64(base64: string): Uint8Array {
-  const text = atob(base64)
-  // Uint8Array.from() would first make an array of eight times the size.
-  const bytes = new Uint8Array(text.length)
-  for (let index = 0; index < text.length; index++) bytes[index] = text.charCodeAt(index)
-  return bytes
-}
 
 /** Decodes an object of the form `{ [key]: base64 }` to bytes. Any other value is returned unchanged. */
 export function bytesIn(value: unknown, key: string): unknown {

@@ -1,5 +1,6 @@
 // Implements saveFeed(): writes each entry once to files of JSON lines that people and programs can read, and deletes old files.
 
+import { toBase64 } from '../../../protocol/base/base64.ts'
 import { defaultBytesFor } from '../../../protocol/feeds/retention.ts'
 import {
   checkNumber,
@@ -216,6 +217,5 @@ function writerOf(line: string): string {
 
 function recordOf({ id, writer, writtenAt, value, isRevoked }: FeedEntry): object {
   if (!(value instanceof Uint8Array)) return { id, writer, writtenAt, isRevoked, value }
-  const base64 = btoa(Array.from(value, (byte) => String.fromCharCode(byte)).join(''))
-  return { id, writer, writtenAt, isRevoked, value: { base64 } }
+  return { id, writer, writtenAt, isRevoked, value: { base64: toBase64(value) } }
 }

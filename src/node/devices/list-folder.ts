@@ -3,6 +3,7 @@
 // ("twin"), because the loss of a file with a revocation could not be detected otherwise.
 // Spec: device.md 8.
 
+import { fromBase64, toBase64 } from '../../../protocol/base/base64.ts'
 import { fromHex, toHex, utf8 } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import type { DeviceList } from '../../../protocol/devices/device-list.ts'
@@ -211,22 +212,4 @@ function stemOf(name: string): string {
 
 function twinsOf(stem: string): string[] {
   return ENDINGS.map((ending) => stem + ending)
-}
-
-/** A call with many more arguments overflows the stack. */
-const ARGUMENTS_MAX = 4_096
-
-function toBase64(bytes: Uint8Array): string {
-  let binary = ''
-  for (let start = 0; start < bytes.length; start += ARGUMENTS_MAX) {
-    binary += Reflect.apply(String.fromCharCode, null, bytes.subarray(start, start + ARGUMENTS_MAX))
-  }
-  return btoa(binary)
-}
-
-function fromBase64(text: string): Uint8Array {
-  const binary = atob(text)
-  const bytes = new Uint8Array(binary.length)
-  for (let index = 0; index < bytes.length; index++) bytes[index] = binary.charCodeAt(index)
-  return bytes
 }

@@ -1,6 +1,7 @@
 // Reads the text of a key file in the forms in which people store it. Variables, dashboards and editors change its line feeds, quotes
 // and encoding. The keys themselves survive that, because Z85 has no spaces, quotes or backslashes.
 
+import { textFromPastedBase64 } from '../../../protocol/base/base64.ts'
 import { decodeCertificate, decodeZ85 } from '../../../protocol/security/certificate.ts'
 import { KEY_BYTES } from '../../../protocol/security/curve.ts'
 import { isRandom } from '../../base/secret-redaction.ts'
@@ -59,7 +60,7 @@ function plainOf(given: string): string {
   const narrow = (text: string): string =>
     text.replace(/[\0\ufeff\ufffd\xfe\xff]|\xef\xbb\xbf/g, '')
   const text = unescaped(narrow(given))
-  const decoded = unescaped(narrow(fromBase64(text)))
+  const decoded = unescaped(narrow(textFromPastedBase64(text)))
   return KEY_FIELD.test(decoded) ? decoded : text
 }
 
@@ -78,18 +79,4 @@ function unescaped(text: string): string {
         : String.fromCharCode(Number.parseInt(code, 16)),
     )
     .replace(/[\u2018\u2019\u201c-\u201e]/g, '"')
-}
-
-/** Empty if the text is not base64 or base64url. */
-function fromBase64(text: string): string {
-  try {
-    return atob(
-      text
-        .replace(/[\s"']/g, '')
-        .replaceAll('-', '+')
-        .replaceAll('_', '/'),
-    )
-  } catch {
-    return ''
-  }
 }

@@ -1,9 +1,9 @@
 // The state of the form of a map, and what its buttons do.
 
 import { useLayoutEffect, useState } from 'preact/hooks'
+import { toBase64 } from '../../../protocol/base/base64.ts'
 import type { MapEntry } from '../../../src/libraries/maps/types.ts'
 import type { MapCopy } from '../../client/map-replica.ts'
-import { toBase64 } from '../../shared/json-encoding.ts'
 import type { KeysCheck, TypedValue } from '../../shared/maps.ts'
 import { type Edits, type Filled, fill, hasMistake } from '../fields/field-texts.ts'
 import type { Viewer } from '../page-state.ts'
