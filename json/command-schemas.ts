@@ -1,5 +1,6 @@
 // Validates the keys and field types of a command once, on input, so that later code can rely on them.
 
+import { isRecord } from '../protocol/base/plain-data.ts'
 import { UsageError } from '../src/index.ts'
 import type { JsonLine } from './event-lines.ts'
 
@@ -28,16 +29,6 @@ export function field(what: string, fits: (value: unknown) => boolean): Field {
     if (fits(value)) return value
     throw new UsageError(`the value of "${key}" has to be ${what}`)
   }
-}
-
-/** Whether a value is a JSON object: not null, an array or bytes. */
-export function isObject(value: unknown): value is JsonLine {
-  return (
-    typeof value === 'object' &&
-    value !== null &&
-    !Array.isArray(value) &&
-    !ArrayBuffer.isView(value)
-  )
 }
 
 /** Whether it can name a group, a service or a method. */
@@ -70,13 +61,13 @@ export const TRUE: Field = (value, key) => {
 
 /** A field that is an object itself. */
 export function objectOf(shape: Shape): Field {
-  const check = field('an object', isObject)
+  const check = field('an object', isRecord)
   return (value, key) => checkFields(check(value, key) as JsonLine, shape, `"${key}"`)
 }
 
 /** @param shapes the commands by their names. @throws UsageError if the value is none of them. */
 export function checkCommand(json: unknown, shapes: Readonly<Record<string, Shape>>): Command {
-  if (!isObject(json)) throw new UsageError('a command is a JSON object, such as {"join":"CHAT"}')
+  if (!isRecord(json)) throw new UsageError('a command is a JSON object, such as {"join":"CHAT"}')
   for (const verb in shapes) {
     if (!Object.hasOwn(json, verb)) continue
     return { verb, fields: checkFields(json, shapes[verb] as Shape, 'this command') }

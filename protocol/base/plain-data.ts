@@ -53,15 +53,6 @@ export function toPlainData(data: unknown, placeBytes: PlaceBytes): unknown {
   return copy(data, false)
 }
 
-/** Whether data contains a Uint8Array. @throws TypeError as toPlainData() does. */
-export function hasBytes(value: unknown): boolean {
-  let isFound = false
-  toPlainData(value, () => {
-    isFound = true
-  })
-  return isFound
-}
-
 function isLostInJson(value: object): boolean {
   if (ArrayBuffer.isView(value) || ['Map', 'Set'].includes(tagOf(value))) return true
   return Object.keys(value).length === 0 && (tagOf(value) !== 'Object' || hasMembers(value))
@@ -89,6 +80,21 @@ export function hasCustomToJson(value: object): boolean {
 /** Whether it is an object or an array. */
 export function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null
+}
+
+/** Whether it is any object except an array. Bytes count too. */
+export function isNonArrayObject(value: unknown): value is object {
+  return isObject(value) && !Array.isArray(value)
+}
+
+/** Whether it is an object with named fields: not an array, and not bytes. */
+export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return isNonArrayObject(value) && !isBytes(value)
+}
+
+/** Whether it is a plain object or an instance of an ordinary class, and has no toJSON(). */
+export function isSerializedAsFields(value: unknown): value is object {
+  return isObject(value) && tagOf(value) === 'Object' && !('toJSON' in value)
 }
 
 /** Whether it is an Error, also one of another vm context. */

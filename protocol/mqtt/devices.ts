@@ -3,7 +3,7 @@
 
 import { fromUtf8, isEqual, NO_BYTES, utf8 } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
-import { isBytes, isObject } from '../base/plain-data.ts'
+import { isBytes, isObject, isRecord } from '../base/plain-data.ts'
 import { partsOf, type TopicParts } from './device-patterns.ts'
 import type { DeviceRule } from './device-rules.ts'
 import { decodeJson, encodeJson } from './payloads.ts'
@@ -103,10 +103,6 @@ function presenceOf(
 
 function wordOf(data: unknown): string {
   return isObject(data) ? '' : String(data).trim().toLowerCase()
-}
-
-function isRecord(data: unknown): data is Readonly<Record<string, unknown>> {
-  return isObject(data) && !Array.isArray(data) && !isBytes(data)
 }
 
 /** The parts of the device's name that come from fields of the payload (devices.md 2.3). */

@@ -16,6 +16,7 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parseSavedObject } from '../../../json/saved-json.ts'
+import { isRecord } from '../../../protocol/base/plain-data.ts'
 import { type LogLine, UsageError } from '../../../src/index.ts'
 import { syncName } from './fsync.ts'
 import { Outages, type StoreCounts, type StoreHandlers } from './write-failures.ts'
@@ -217,11 +218,9 @@ export function parseLine(text: string): LogLine | undefined {
   return isLine(line) ? line : undefined
 }
 
-type Loose = Readonly<Record<string, unknown>>
-
 /** Whether a value has all the fields that readers of a log line use. */
 export function isLine(line: unknown): line is LogLine {
-  if (!isObject(line)) return false
+  if (!isRecord(line)) return false
   const { event, time, node, record, offsetMs, level, sequence, count, epoch } = line
   if (!isTime(time) || !isNode(node)) return false
   if (event === 'restart') return isCount(epoch)
@@ -229,28 +228,24 @@ export function isLine(line: unknown): line is LogLine {
     const isEpoch = epoch === undefined || isCount(epoch)
     return isEpoch && isName(level) && isCount(sequence) && isCount(count)
   }
-  return event === 'record' && isCount(offsetMs) && isRecord(record)
+  return event === 'record' && isCount(offsetMs) && isLogRecord(record)
 }
 
 function isNode(node: unknown): boolean {
-  if (!isObject(node)) return false
+  if (!isRecord(node)) return false
   const { uuid, hash, stableId = '', name, address } = node
   const isKnown = isText(uuid) ? /^[0-9a-f]{32}$/.test(uuid) : isCount(hash)
   return isKnown && isName(stableId) && isName(name) && isName(address)
 }
 
-function isRecord(record: unknown): boolean {
-  if (!isObject(record)) return false
+function isLogRecord(record: unknown): boolean {
+  if (!isRecord(record)) return false
   const { version, level, event, time, text, peer, group, fields, epoch, sequence } = record
   const isCounted = version === 1 || (isCount(epoch) && isCount(sequence))
   const isWhole = isName(level) && isName(event) && isTime(time) && isText(text) && isCounted
   const isPeer = peer === undefined || isName(peer) || isCount(peer)
   const isGroup = group === undefined || isText(group)
-  return isWhole && isPeer && isGroup && (fields === undefined || isObject(fields))
-}
-
-function isObject(value: unknown): value is Loose {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
+  return isWhole && isPeer && isGroup && (fields === undefined || isRecord(fields))
 }
 
 function isText(value: unknown): value is string {

@@ -1,9 +1,10 @@
 // Makes validators of the JSON Schemas that a program gives to `lyre pipe`. They check what a form
 // shows, so that a setting beyond its limits is not called saved.
 
-import { type Field as CommandField, field, isObject } from '../../../json/command-schemas.ts'
+import { type Field as CommandField, field } from '../../../json/command-schemas.ts'
 import { runSet } from '../../../json/commands.ts'
 import type { JsonLine } from '../../../json/event-lines.ts'
+import { isRecord } from '../../../protocol/base/plain-data.ts'
 import {
   type Field,
   type NumberField,
@@ -14,16 +15,16 @@ import {
 import { type Lyre, typedValues } from '../../../src/index.ts'
 import type { SchemaIssue, StandardSchema } from '../../../src/libraries/services/index.ts'
 
-export const SCHEMA: CommandField = field('a JSON Schema, such as {"type":"boolean"}', isObject)
+export const SCHEMA: CommandField = field('a JSON Schema, such as {"type":"boolean"}', isRecord)
 export const KEY_SCHEMAS: CommandField = field(
   'an object with a JSON Schema for each key, such as {"minutes":{"type":"number"}}',
-  (value) => isObject(value) && Object.values(value).every(isObject),
+  (value) => isRecord(value) && Object.values(value).every(isRecord),
 )
 export const ARGUMENT_SCHEMAS: CommandField = field(
   'an object with an array of JSON Schemas for each method, such as {"set":[{"type":"boolean"}]}',
   (value) =>
-    isObject(value) &&
-    Object.values(value).every((schemas) => Array.isArray(schemas) && schemas.every(isObject)),
+    isRecord(value) &&
+    Object.values(value).every((schemas) => Array.isArray(schemas) && schemas.every(isRecord)),
 )
 
 /** Executes `set`. A schema only describes the key, because the value is the program's own. */
@@ -75,7 +76,7 @@ function validatorOf<Value>(
 function issuesOf(field: Field, value: unknown, path: readonly PropertyKey[]): SchemaIssue[] {
   if (value === undefined) return field.isOptional ? [] : [{ path, message: 'is missing' }]
   if (field.kind === 'other' || (value === null && field.isNullable)) return []
-  if (field.kind === 'object' && isObject(value)) {
+  if (field.kind === 'object' && isRecord(value)) {
     const given = new Map(Object.entries(value))
     return field.properties.flatMap(({ name, field }) =>
       issuesOf(field, given.get(name), [...path, name]),

@@ -16,6 +16,7 @@ import type {
 import { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { jsonExcess, measureJson } from '../../../protocol/base/json-size.ts'
+import { isNonArrayObject } from '../../../protocol/base/plain-data.ts'
 import type { Synced } from '../../../protocol/peers/member-sync.ts'
 import { type Lyre, pause, ResettableTimer, text } from '../kit.ts'
 import { SEARCH_MS, Searches, warnOfSilent } from './automerge-searches.ts'
@@ -215,7 +216,7 @@ export class LyreNetworkAdapter
   }
 
   #arrive(uuid: Uuid, { senderId, peerMetadata }: Head): void {
-    if (!isId(senderId) || senderId === this.peerId || !isObject(peerMetadata)) return
+    if (!isId(senderId) || senderId === this.peerId || !isNonArrayObject(peerMetadata)) return
     if ('storageId' in peerMetadata && !isId(peerMetadata.storageId)) return
     const peerId = senderId as PeerId
     // A program that restarts after a crash may reuse its repo id before its old node has exited, so drop the old node.
@@ -243,7 +244,7 @@ function readHead(head: Uint8Array): Head | undefined {
   } catch {
     return undefined
   }
-  if (!isObject(message) || 'data' in message) return undefined
+  if (!isNonArrayObject(message) || 'data' in message) return undefined
   const { type, senderId, documentId, sessionId, add = [], remove = [], newHeads }: Head = message
   // A Repo validates none of these fields, and a wrong one would crash the process.
   if (!isId(senderId) || (type === 'ephemeral' && !isId(sessionId))) return undefined
@@ -252,14 +253,13 @@ function readHead(head: Uint8Array): Head | undefined {
     return isTexts(add) && isTexts(remove) ? message : undefined
   }
   if (type === 'remote-heads-changed') {
-    const isRight = (value: unknown) => isObject(value) && 'heads' in value && isTexts(value.heads)
-    return isObject(newHeads) && Object.values(newHeads).every(isRight) ? message : undefined
+    const isRight = (value: unknown) =>
+      isNonArrayObject(value) && 'heads' in value && isTexts(value.heads)
+    return isNonArrayObject(newHeads) && Object.values(newHeads).every(isRight)
+      ? message
+      : undefined
   }
   return message
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 /** A Repo uses ids as keys of plain objects, so names such as `__proto__` are refused. */

@@ -1,6 +1,7 @@
 // Removes the fields that a validator would strip from a result, so that they never leave the server. The validator's output cannot be sent
 // instead, because the caller validates the result too, and would transform it twice.
 
+import { isSerializedAsFields } from '../../../protocol/base/plain-data.ts'
 import { decodeCallMessage, encodeCallMessage } from '../../../protocol/services/calls.ts'
 import { formatIssues, isPromise, type SchemaResult, type StandardSchema } from '../kit.ts'
 import { CallError } from './errors.ts'
@@ -60,7 +61,7 @@ function missingPaths(value: unknown, output: unknown, path: Path): Path[] {
   if (Array.isArray(value)) {
     return value.flatMap((item, index) => missingPaths(item, Object(output)[index], path))
   }
-  if (!isRecord(value)) return []
+  if (!isSerializedAsFields(value)) return []
   return Object.entries(value).flatMap(([key, inner]) => {
     const inside = missingPaths(inner, Object(output)[key], [...path, key])
     return key in Object(output) ? inside : [[...path, key], ...inside]
@@ -70,17 +71,12 @@ function missingPaths(value: unknown, output: unknown, path: Path): Path[] {
 /** A copy without some fields. */
 function without(value: unknown, paths: readonly Path[]): unknown {
   if (Array.isArray(value)) return value.map((item) => without(item, paths))
-  if (!isRecord(value)) return value
+  if (!isSerializedAsFields(value)) return value
   const entries = Object.entries(value).flatMap(([key, inner]) => {
     const inside = paths.filter(([first]) => first === key).map((path) => path.slice(1))
     return inside.some(({ length }) => length === 0) ? [] : [[key, without(inner, inside)]]
   })
   return Object.setPrototypeOf(Object.fromEntries(entries), Object.getPrototypeOf(value))
-}
-
-/** Whether it is a plain object, or a class instance without toJSON(). */
-function isRecord(value: unknown): value is object {
-  return Object.prototype.toString.call(value) === '[object Object]' && !('toJSON' in Object(value))
 }
 
 function textOf(value: unknown): string {

@@ -3,6 +3,7 @@
 // Spec: log.md.
 
 import { isUuid, type Uuid } from '../../../protocol/base/bytes.ts'
+import { isNonArrayObject } from '../../../protocol/base/plain-data.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import {
   LOG_EVENTS,
@@ -256,8 +257,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     if (typeof text !== 'string') {
       throw new UsageError(`a record has a string, not ${String(text)}`)
     }
-    const isObject = typeof fields === 'object' && fields !== null && !Array.isArray(fields)
-    if (fields !== undefined && !isObject) {
+    if (fields !== undefined && !isNonArrayObject(fields)) {
       throw new UsageError('the fields of a record are an object of names and values')
     }
     this.#record(level, 'text', { text, fields })

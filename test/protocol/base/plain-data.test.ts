@@ -1,5 +1,27 @@
 import t from 'tap'
-import { hasBytes, toPlainData } from '../../../protocol/base/plain-data.ts'
+import {
+  isNonArrayObject,
+  isObject,
+  isRecord,
+  isSerializedAsFields,
+  toPlainData,
+} from '../../../protocol/base/plain-data.ts'
+
+function hasBytes(value: unknown): boolean {
+  let isFound = false
+  toPlainData(value, () => {
+    isFound = true
+  })
+  return isFound
+}
+
+t.test('each check for objects accepts less than the one before', async (t) => {
+  const values = [null, 'a', [], new Uint8Array(1), new Map(), { toJSON() {} }, {}]
+  t.strictSame(values.filter(isObject), values.slice(2))
+  t.strictSame(values.filter(isNonArrayObject), values.slice(3))
+  t.strictSame(values.filter(isRecord), values.slice(4))
+  t.strictSame(values.filter(isSerializedAsFields), values.slice(6))
+})
 
 t.test('bytes are found anywhere in data', async (t) => {
   const bytes = new Uint8Array(2)

@@ -6,7 +6,6 @@ import {
   type Field,
   field,
   isName,
-  isObject,
   NAME,
   objectOf,
   type Shape,
@@ -14,6 +13,7 @@ import {
   TRUE,
 } from '../../../json/command-schemas.ts'
 import { NODE_COMMANDS } from '../../../json/commands.ts'
+import { isRecord } from '../../../protocol/base/plain-data.ts'
 import { UsageError } from '../../../src/index.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
 import { LOG_QUERY } from '../log/live-log.ts'
@@ -38,11 +38,11 @@ const STEP = field(
 )
 const HEADERS = field(
   'an object of strings',
-  (value) => isObject(value) && Object.values(value).every((text) => typeof text === 'string'),
+  (value) => isRecord(value) && Object.values(value).every((text) => typeof text === 'string'),
 )
 const METHOD = objectOf({ optional: { oneAtATime: Boolean } })
 const METHODS: Field = (value, key) => {
-  const names = isObject(value) ? Object.keys(value) : undefined
+  const names = isRecord(value) ? Object.keys(value) : undefined
   if (names === undefined || names.length > METHODS_MAX || !names.every(isName)) {
     throw new UsageError(
       `the value of "${key}" has to be an object of up to ${METHODS_MAX} methods`,
