@@ -16,6 +16,7 @@ import {
 } from '../../src/index.ts'
 import { type ColourDepth, Colours } from '../terminal/colours.ts'
 import { MESSAGE_LENGTH_MAX, sanitize, styled } from '../terminal/control-characters.ts'
+import { formatAge } from '../terminal/durations.ts'
 import type { Prompt } from '../terminal/terminal.ts'
 import { personOf } from './absent-peers.ts'
 import type { RoomSummary } from './chat-rooms.ts'
@@ -261,14 +262,6 @@ export function formatTime({ at, now }: { readonly at: number; readonly now: num
   const time = `${two(date.getHours())}:${two(date.getMinutes())}`
   if (date.toDateString() === new Date(now).toDateString()) return time
   return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${time}`
-}
-
-/** A duration in its largest unit, rounded down. */
-export function formatAge(ms: number): string {
-  const minutes = Math.floor(ms / 60_000)
-  if (minutes < 1) return `${Math.floor(ms / 1_000)} s`
-  if (minutes < 120) return `${minutes} min`
-  return minutes < 48 * 60 ? `${Math.floor(minutes / 60)} h` : `${Math.floor(minutes / 1_440)} days`
 }
 
 /** Possible reasons why a node has no peers, each with its remedy. The likeliest comes first. */

@@ -44,6 +44,7 @@ import { NodeFlag, repeated, type Subcommand } from '../shared/subcommand.ts'
 import { perform, type VisitHooks } from '../shared/subcommand-runner.ts'
 import { defaultName } from '../shared/user-identity.ts'
 import { control, sanitize } from '../terminal/control-characters.ts'
+import { formatCountdown } from '../terminal/durations.ts'
 import { Questions } from '../terminal/prompts.ts'
 import { type ListSettings, withDescription, withDeviceKey } from './devices/flags.ts'
 import { acceptInvited, describeAdmitted, serveInvitation } from './devices/invitation.ts'
@@ -217,7 +218,7 @@ async function offer(
   const show = () => {
     const { code } = pairing
     const leftMs = Math.max(0, Math.round(endsAt - network.now))
-    const line = `  ${code.slice(0, 3)} ${code.slice(3)}   ${durationOf(leftMs)} left`
+    const line = `  ${code.slice(0, 3)} ${code.slice(3)}   ${formatCountdown(leftMs)} left`
     if (isLive) {
       output.write(control('\r') + line + control('\x1b[K'))
       cancel = network.schedule(1_000, show)
@@ -374,12 +375,6 @@ async function askCode(questions: Questions, question: string): Promise<string> 
 function networkOf(settings: PairSettings): PairingNetwork {
   const { interface: wanted, port, mailboxPort, scan, connect } = settings
   return { interface: wanted, beaconPort: port, mailboxPort, scan, seeds: connect }
-}
-
-function durationOf(ms: number): string {
-  const seconds = Math.round(ms / 1_000)
-  const minutes = Math.floor(seconds / 60)
-  return minutes === 0 ? `${seconds} s` : `${minutes} min ${seconds % 60} s`.replace(/ 0 s$/, '')
 }
 
 function parseWait(text: string): number {

@@ -25,6 +25,7 @@ import { comparePeers, compareTexts } from '../shared/sort-order.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
 import { type Visit, visit } from '../shared/subcommand-runner.ts'
 import { sanitize } from '../terminal/control-characters.ts'
+import { formatSecondsOrMinutes } from '../terminal/durations.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre values`. */
@@ -108,9 +109,7 @@ function isShown(key: string, named: string | undefined): boolean {
 
 function cellsOf({ peer, key, value, ageMs, isOld }: PeerValue): string[] {
   const cells = [peer.name, key, showValue(value)].map((cell) => sanitize(cell, CELL_LENGTH_MAX))
-  const seconds = Math.round(ageMs / 1_000)
-  const known = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`
   // The maximum age on the wire also means "unknown", as for a retained MQTT message.
-  const age = ageMs >= 2 ** 32 - 1 ? 'unknown' : known
+  const age = ageMs >= 2 ** 32 - 1 ? 'unknown' : formatSecondsOrMinutes(ageMs)
   return [...cells, isOld ? `${age}, its node is gone` : age]
 }

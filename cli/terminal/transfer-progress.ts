@@ -1,5 +1,6 @@
 // The progress of a transfer: a bar with the amount, the speed and the time left.
 
+import { formatTimeLeft } from './durations.ts'
 import { Bar } from './progress-line.ts'
 
 /** The speed is averaged over this window, so that it follows changes in the network. */
@@ -29,7 +30,7 @@ export class ProgressBar {
     if (!this.#bar.shown || now < this.#drawnAt + DRAW_MS) return
     this.#drawnAt = now
     const speed = this.measure(bytes)
-    const left = speed > 0 ? [`${timeOf((total - bytes) / speed)} left`] : []
+    const left = speed > 0 ? [`${formatTimeLeft((total - bytes) / speed)} left`] : []
     const amount = `${formatSize(bytes)} of ${formatSize(total)}`
     const pace = speed > 0 ? [`${formatSize(speed * 1_000)}/s`] : []
     this.#bar.draw(total === 0 ? 1 : bytes / total, [amount, ...pace, ...left, ...facts])
@@ -67,12 +68,4 @@ export function formatSize(bytes: number): string {
   if (bytes === 1) return '1 byte'
   const digits = unit === 'bytes' || size >= 10 ? 0 : 1
   return `${size.toFixed(digits)} ${unit}`
-}
-
-/** A duration for people: `4 s`, `12 min`. */
-export function timeOf(ms: number): string {
-  const seconds = Math.ceil(ms / 1_000)
-  if (seconds < 100) return `${seconds} s`
-  const minutes = Math.ceil(seconds / 60)
-  return minutes < 100 ? `${minutes} min` : `${Math.ceil(minutes / 60)} h`
 }

@@ -5,14 +5,13 @@ import type { LogLine, LogLineNode } from '../../../src/index.ts'
 import { Recent } from '../../shared/bounded-cache.ts'
 import { ColumnFormatter } from '../../terminal/column-formatter.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
+import { formatPreciseDuration } from '../../terminal/durations.ts'
 import { fill } from '../../terminal/table.ts'
 import { splitStacks } from './stack-traces.ts'
 
 /** Smaller clock offsets are not shown, because the estimate includes network delay, and protocol version 1 has only whole seconds. */
 const OFFSET_MIN_MS = 50
 const OFFSET_V1_MIN_MS = 2_000
-const DAY_MS = 86_400_000
-const YEAR_MS = 365.25 * DAY_MS
 const LEVEL_WIDTH = 7
 const EVENT_WIDTH = 7
 const NAME_LENGTH_MAX = 40
@@ -114,22 +113,12 @@ type RecordLine = Extract<LogLine, { event: 'record' }>
 /** Describes the error of a clock. @param offsetMs how far the clock is behind. */
 export function clockOf(offsetMs: number): string {
   if (Math.abs(offsetMs) < OFFSET_MIN_MS) return 'its clock is right'
-  return `its clock is ${durationOf(Math.abs(offsetMs))} ${offsetMs > 0 ? 'behind' : 'ahead'}`
+  return `its clock is ${formatPreciseDuration(Math.abs(offsetMs))} ${offsetMs > 0 ? 'behind' : 'ahead'}`
 }
 
 /** The id of a node. It begins with hexadecimal digits. */
 export function idOf({ uuid, hash = 0, address }: LogLineNode): string {
   return uuid ?? `${hash.toString(16).padStart(8, '0')}@${address}`
-}
-
-/** Milliseconds in a suitable unit. */
-export function durationOf(ms: number): string {
-  if (ms < 1_000) return `${ms < 10 ? Number(ms.toFixed(2)) : Math.round(ms)} ms`
-  if (ms < 120_000) return `${(ms / 1_000).toFixed(1)} s`
-  if (ms < 7_200_000) return `${(ms / 60_000).toFixed(1)} min`
-  if (ms < 2 * DAY_MS) return `${(ms / 3_600_000).toFixed(1)} h`
-  if (ms < 2 * YEAR_MS) return `${(ms / DAY_MS).toFixed(1)} days`
-  return `${(ms / YEAR_MS).toFixed(1)} years`
 }
 
 function plain(value: unknown): string {

@@ -8,11 +8,12 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import { compareTexts } from '../../shared/sort-order.ts'
 import { perform } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
+import { formatPreciseDuration } from '../../terminal/durations.ts'
 import { Bar } from '../../terminal/progress-line.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { ClockMismatches } from './clock-mismatches.ts'
 import { readHistory, trackFailures } from './history-reader.ts'
-import { clockOf, durationOf, idOf } from './log-formatter.ts'
+import { clockOf, idOf } from './log-formatter.ts'
 import { stableIdOf } from './restart-detection.ts'
 import { filterOf, type LogFilter } from './settings.ts'
 
@@ -306,11 +307,11 @@ function reportOf(nodes: readonly NodeStats[]): string {
     if (causes.size > 0) lines.push(`exits: ${countsOf(causes)}`)
     const { count, sumMs, minMs, maxMs } = roundTrips
     if (count > 0) {
-      const figures = [minMs, sumMs / count, maxMs].map((ms) => durationOf(ms))
+      const figures = [minMs, sumMs / count, maxMs].map((ms) => formatPreciseDuration(ms))
       lines.push(`round trips: ${figures.join(', ')} (lowest, mean, highest of ${count})`)
     }
     if (lagMaxMs !== undefined)
-      lines.push(`longest delay of its event loop: ${durationOf(lagMaxMs)}`)
+      lines.push(`longest delay of its event loop: ${formatPreciseDuration(lagMaxMs)}`)
     if (node.records > 0) lines.push(clockOf(offsetMs))
     return [`${labelOf(name) || shortOf(id)}:`, ...lines.map((line) => `  ${line}`)]
   })

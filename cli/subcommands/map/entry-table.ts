@@ -1,8 +1,9 @@
 // The entries of a map as a person reads them.
 
 import type { MapEntry } from '../../../src/libraries/maps/index.ts'
-import { formatAge, formatTime, showValue } from '../../shared/event-formatter.ts'
+import { formatTime, showValue } from '../../shared/event-formatter.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
+import { formatAge } from '../../terminal/durations.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 /** Longer values and names are cut. Keys are not, because people copy them. */

@@ -1,9 +1,9 @@
 // Sends the requests of `lyre output` and `lyre restart` to updaters. Spec: programs.md.
 
 import { type Channel, type Peer, UsageError } from '../../../src/index.ts'
-import { formatAge } from '../../shared/event-formatter.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { isVisitor } from '../../shared/visitor-headers.ts'
+import { formatAge } from '../../terminal/durations.ts'
 import {
   type Batch,
   CHANNEL,

@@ -19,6 +19,7 @@ import {
 import type { AnyVerdict } from '../../../sim/sweeps/thread-messages.ts'
 import { wifiLine } from '../../../sim/sweeps/wifi-flag.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
+import { formatSeconds } from '../../terminal/durations.ts'
 import type { PlannedRun } from './settings.ts'
 import { NO_PROOF } from './test-subject.ts'
 
@@ -39,7 +40,7 @@ export function describeOutcome(
   if (outcome.type === 'interrupted') {
     const { progress, wallMs } = outcome
     const at = `${instant(progress?.virtualMs ?? 0)} of ${instant(plan.ms, { withMs: false })}`
-    return `INTERRUPTED  at ${at}, after ${seconds(wallMs / 1_000)}\n  no fault was found until then\n  replay  ${replay}`
+    return `INTERRUPTED  at ${at}, after ${formatSeconds(wallMs / 1_000)}\n  no fault was found until then\n  replay  ${replay}`
   }
   const { verdict, twin } = outcome
   const lines: string[] = []
@@ -156,11 +157,6 @@ export function airLines({ plan: { wifi }, airtime }: AnyVerdict): string[] {
   return wifi && airtime ? [`  wifi    ${wifiLine(wifi)}: ${describeAirtime(airtime)}`] : []
 }
 
-/** Formats a wall-clock duration. */
-export function seconds(wallSeconds: number): string {
-  return `${wallSeconds.toFixed(wallSeconds < 10 ? 1 : 0)} s`
-}
-
 function endOf({ verdict, invariant, virtualSeconds }: Verdict): string {
   if (verdict === 'failed') return `FAILED  ${invariant}`
   if (verdict === 'passed') return 'PASSED  no invariant broke'
@@ -168,7 +164,7 @@ function endOf({ verdict, invariant, virtualSeconds }: Verdict): string {
 }
 
 function measures({ virtualSeconds, wallSeconds = 0, speed = 0, events, steps }: Verdict): string {
-  const time = `${instant(virtualSeconds * 1_000, { withMs: false })} in ${seconds(wallSeconds)}`
+  const time = `${instant(virtualSeconds * 1_000, { withMs: false })} in ${formatSeconds(wallSeconds)}`
   return `${time}, ${speedOf(speed)} real time; ${figure(events)} events, ${figure(steps)} steps`
 }
 

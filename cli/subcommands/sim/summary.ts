@@ -3,7 +3,8 @@
 import type { JsonLine } from '../../../json/event-lines.ts'
 import { checkLines, describeCounts, figure } from '../../../sim/sweeps/result-formatting.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
-import { instant, seconds, speedOf } from './result-format.ts'
+import { formatSeconds } from '../../terminal/durations.ts'
+import { instant, speedOf } from './result-format.ts'
 import type { Subject } from './test-subject.ts'
 
 /** How the command ended. */
@@ -25,7 +26,7 @@ export function barOf(
   const { ran, of, passed, running, events } = totals
   const virtualMs = [...running.values()].map((progress) => progress?.virtualMs ?? 0)
   const sum = virtualMs.reduce((one, other) => one + other, totals.virtualMs)
-  const budget = budgetMs === undefined ? '' : ` of ${seconds(budgetMs / 1_000)}`
+  const budget = budgetMs === undefined ? '' : ` of ${formatSeconds(budgetMs / 1_000)}`
   const shares = [...running.values()].map((one) => (one?.ofMs ? one.virtualMs / one.ofMs : 0))
   const done = shares.reduce((one, other) => one + other, ran)
   const [oldest] = running.keys()
@@ -36,7 +37,7 @@ export function barOf(
       : [`seed ${oldest} at ${instant(virtualMs[0] ?? 0, { withMs: false })}`]),
     ...(ran > passed ? [`${ran - passed} failed`] : []),
     speedOf(sum / wallMs),
-    `${seconds(wallMs / 1_000)}${budget}`,
+    `${formatSeconds(wallMs / 1_000)}${budget}`,
     ...(events > 0 ? [`${figure(events)} events`] : []),
   ]
   return [Math.max(done / of, budgetMs === undefined ? 0 : wallMs / budgetMs), facts]
@@ -63,7 +64,7 @@ export function describeTotals(
   )
   if (isScenario) lines.push(...checkLines(totals))
   else if (bad.length > 0) lines.push(`  seeds   ${sorted(bad).join(' ')}`)
-  const time = `${instant(virtualMs, { withMs: false })} of virtual time in ${seconds(wallSeconds)}`
+  const time = `${instant(virtualMs, { withMs: false })} of virtual time in ${formatSeconds(wallSeconds)}`
   const speed = `${speedOf(virtualMs / 1_000 / wallSeconds)} real time`
   lines.push(
     `  ${time}, ${speed}${isScenario ? '' : `; ${figure(events)} events`}`,

@@ -29,6 +29,7 @@ import type { Subcommand } from '../../shared/subcommand.ts'
 import { commaSeparated } from '../../shared/subcommand.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
+import { formatCompactAge } from '../../terminal/durations.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { describeMissingKey } from '../devices/joining.ts'
 import { describeRights } from '../devices/project-rules.ts'
@@ -64,11 +65,6 @@ const WORDS: Readonly<Partial<Record<Row['state'], string>>> = {
   pending: 'no answer',
   unknown: 'unknown: a Zyre node or an earlier Lyre',
 }
-const UNITS = [
-  ['d', 86_400_000],
-  ['h', 3_600_000],
-  ['min', 60_000],
-] as const
 
 /** Declares the flags and the action of `lyre status`. */
 export function declare(subcommand: Subcommand): void {
@@ -302,7 +298,7 @@ function linesOf(row: Row): string[][] {
     ...(word === undefined || (state === 'missing' && descriptions.length > 0) ? [] : [word]),
     ...withMore(lines, omittedCount),
   ]
-  const up = uptimeMs === null ? '-' : durationOf(uptimeMs)
+  const up = uptimeMs === null ? '-' : formatCompactAge(uptimeMs)
   const node = [name, device?.name ?? '-', lyreVersion ?? '-', up, version ?? '-'].map((cell) =>
     sanitize(cell, NAME_LENGTH_MAX),
   )
@@ -311,7 +307,7 @@ function linesOf(row: Row): string[][] {
 
 function describe({ code, subject, text, severity, ageMs, count }: Problem): string {
   const about = subject === '' || wordsOf(text).includes(wordsOf(subject)) ? '' : `${subject}: `
-  const age = count === null ? `for ${durationOf(ageMs)}` : `${durationOf(ageMs)} ago`
+  const age = count === null ? `for ${formatCompactAge(ageMs)}` : `${formatCompactAge(ageMs)} ago`
   const line = sanitize(`${about}${text} (${age}) [${code}]`.replaceAll('\n', ' '))
   return severity === 'warning' ? `warning: ${line}` : line
 }
@@ -319,9 +315,4 @@ function describe({ code, subject, text, severity, ageMs, count }: Problem): str
 /** Puts spaces around the words, for whole-word matching: `2` must not be found in `I2C`. */
 function wordsOf(text: string): string {
   return ` ${text.replace(/[\s:,;]+/g, ' ')} `
-}
-
-function durationOf(ms: number): string {
-  const [unit, unitMs] = UNITS.find(([, unitMs]) => ms >= 2 * unitMs) ?? ['s', 1_000]
-  return `${Math.floor(ms / unitMs)} ${unit}`
 }

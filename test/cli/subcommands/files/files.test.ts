@@ -3,7 +3,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { formatSize, ProgressBar, timeOf } from '../../../../cli/terminal/transfer-progress.ts'
+import { formatTimeLeft } from '../../../../cli/terminal/durations.ts'
+import { formatSize, ProgressBar } from '../../../../cli/terminal/transfer-progress.ts'
 import { publish } from '../../../../src/libraries/files/index.ts'
 import { callCommand, lyre, network } from '../../../support/command.ts'
 import { startNodes } from '../../../support/simulation.ts'
@@ -84,7 +85,13 @@ t.test('sizes, times and speeds are short', async (t) => {
     '15 MiB',
     '4.0 TiB',
   ])
-  t.same([0, 1, 99_000, 100_000, 7_200_000].map(timeOf), ['0 s', '1 s', '99 s', '2 min', '2 h'])
+  t.same([0, 1, 99_000, 100_000, 7_200_000].map(formatTimeLeft), [
+    '0 s',
+    '1 s',
+    '99 s',
+    '2 min',
+    '2 h',
+  ])
   const clock = { now: 0 }
   const progress = new ProgressBar(clock)
   const speeds = [0, 100, 300, 10_000].map((now) => {
