@@ -190,7 +190,7 @@ export async function perform(
         errors.write(`${lines.join('\n')}\n`)
       },
       warn: (what) => void errors.write(`lyre: ${hideSecrets(what)}\n`),
-      pause: (ms) => pause(ms, leaving.signal, network),
+      pause: (ms) => pauseOrThrow(ms, leaving.signal, network),
     })
     // Check for a broken pipe before the flush, because a reader that closes the pipe later has read everything.
     if (output.broken) return 1
@@ -282,7 +282,7 @@ function untilFound(
 }
 
 /** Resolves after `ms` milliseconds, or rejects with the signal's reason. */
-export function pause(
+export function pauseOrThrow(
   ms: number,
   signal: AbortSignal,
   network: Network = REAL_NETWORK,

@@ -4,7 +4,7 @@ import { createLyre, type Lyre } from '../../../src/index.ts'
 import { type NodeSettings, nodeOptions } from '../../shared/flags.ts'
 import { describeMissing } from '../../shared/incomplete-results.ts'
 import { serveMetrics } from '../../shared/metrics-server.ts'
-import { pause, search } from '../../shared/subcommand-runner.ts'
+import { pauseOrThrow, search } from '../../shared/subcommand-runner.ts'
 import { defaultName, withIdentity } from '../../shared/user-identity.ts'
 import { isInteractive, Terminal, type TerminalHandlers } from '../../terminal/terminal.ts'
 import { describeOutcome } from './command-output.ts'
@@ -282,12 +282,12 @@ class Chat {
     const { signal } = this.#options
     const { deliveries, unreached } = this.#conversation
     while (this.#conversation.isBusy && !signal.aborted)
-      await pause(CONFIRM_INTERVAL_MS, signal).catch(() => undefined)
+      await pauseOrThrow(CONFIRM_INTERVAL_MS, signal).catch(() => undefined)
     if (deliveries.outcome.sent === 0) return true
     const deadline = performance.now() + CONFIRM_TIMEOUT_MS
     const isOpen = () => unreadCounts(this.#lyre).some(([, count]) => count > 0)
     while (isOpen() && performance.now() < deadline && !signal.aborted) {
-      await pause(CONFIRM_INTERVAL_MS, signal).catch(() => undefined)
+      await pauseOrThrow(CONFIRM_INTERVAL_MS, signal).catch(() => undefined)
     }
     for (const [uuid, count] of unreadCounts(this.#lyre)) deliveries.settle(uuid, count)
     this.#conversation.notice(describeOutcome(deliveries.outcome, unreached.skipped))

@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto'
 import { formatDuration } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
-import { pause, type Visit } from '../../shared/subcommand-runner.ts'
+import { pauseOrThrow, type Visit } from '../../shared/subcommand-runner.ts'
 import { type FeedSettings, isFolderInUse, visitFeeds } from './settings.ts'
 
 /** How long to wait for another process to release the state folder, on top of the time that it spends waiting for readers. */
@@ -30,7 +30,7 @@ export async function visitWhenFree(
     } catch (error) {
       if (hasNode || !isFolderInUse(error) || waitedMs >= FOLDER_WAIT_MS) throw error
     }
-    await pause(RETRY_MS, signal, network).catch(() => {})
+    await pauseOrThrow(RETRY_MS, signal, network).catch(() => {})
     if (signal.aborted) return Number(signal.reason)
   }
 }
