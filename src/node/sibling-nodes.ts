@@ -128,6 +128,29 @@ export class Siblings {
   }
 }
 
+/** The options that a sibling does not get. The compiler asks for all others below. */
+type NotInherited =
+  | 'seeds'
+  | 'state'
+  | 'keepUuid'
+  | 'remember'
+  | 'allowVolatile'
+  | 'deviceKey'
+  | 'mdns'
+  | 'scan'
+  | 'awaitInterface'
+  | 'handleSignals'
+  | 'advertise'
+  | 'gossipBind'
+  | 'gossipConnect'
+  | 'gossipTtlMs'
+  | 'lonelyAfterMs'
+  | 'copy'
+  | 'trace'
+  | 'log'
+  | 'wire'
+  | 'overflow'
+
 /**
  * All options of a sibling.
  * @param networkKey the key that the parent has read: its file may have changed since.
@@ -164,7 +187,7 @@ export function optionsOfSibling(
     interface: interfaces,
     // If the parent has one fixed port, the sibling cannot use it.
     mailboxPort: mailboxPorts.from < mailboxPorts.to ? mailboxPorts : undefined,
-  }
+  } satisfies OptionNames<Omit<LyreOptions, NotInherited>>
 }
 
 /** The stable id for the option `identity`. @throws UsageError if that is wrong. */

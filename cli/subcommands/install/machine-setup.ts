@@ -105,9 +105,31 @@ const PROBATION_MS = 30_000
 const REPLACEMENT_MS = 5_000
 const ALLOW_VOLATILE = TEXT_OPTIONS.allowVolatile.variable
 /** The flags that the services get too. Nodes find each other only if they use the same port and ways of discovery. */
-const PASSED_ON = ['port', 'mdns', 'scan', 'ipv6', 'allowVolatile'] as const
+const PASSED_ON: Readonly<Record<PassedOn, true>> = {
+  port: true,
+  mdns: true,
+  scan: true,
+  ipv6: true,
+  allowVolatile: true,
+}
 /** The services do not get these flags, because the right value can differ between machines. */
 const ADDRESSES = ['mailboxPort', 'connect', 'gossipConnect'] as const
+
+/** The other flags that do not become variables of the services. */
+type NotPassedOn =
+  | 'name'
+  | 'interface'
+  | 'awaitInterface'
+  | 'advertise'
+  | 'state'
+  | 'remember'
+  | 'gossipBind'
+  | 'beaconInterval'
+  | 'key'
+  | 'deviceKey'
+  | 'logLevel'
+/** All other flags of a node, so a new one compiles only once it is in one of the three lists. */
+type PassedOn = Exclude<keyof typeof TEXT_OPTIONS, (typeof ADDRESSES)[number] | NotPassedOn>
 
 /** Installs one machine. @throws Error whose first line is the cause, followed by details. */
 export async function install(given: Setup, membership: Membership): Promise<Result> {
@@ -405,7 +427,7 @@ async function inspect({ target, flags, described }: Setup): Promise<Findings> {
 }
 
 function passedOnBy(flags: InstallFlags): Variable[] {
-  return PASSED_ON.flatMap((key): Variable[] =>
+  return (Object.keys(PASSED_ON) as PassedOn[]).flatMap((key): Variable[] =>
     flags[key] ? [[TEXT_OPTIONS[key].variable, String(Number(flags[key]))]] : [],
   )
 }
