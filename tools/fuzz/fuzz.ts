@@ -22,7 +22,7 @@ const HELP = `npm run fuzz -- [options]
 /** A case takes milliseconds. One that takes this long never ends. */
 const CASE_MAX_MS = 60_000
 const COVERED =
-  /^(protocol\/(?!index).*|src\/node\/(lyre|transport\/mesh|discovery\/beacon)|src\/host\/system\/mdns|json\/.*|cli\/verbs\/pipe\/.*)\.js$/
+  /^(protocol\/(?!index).*|src\/node\/(lyre|transport\/mesh|discovery\/beacon)|src\/host\/system\/mdns|json\/.*|cli\/subcommands\/pipe\/.*)\.js$/
 const HANGS = 'it never ends'
 const LINE_MAX = 400
 

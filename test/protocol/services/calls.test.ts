@@ -445,7 +445,7 @@ t.test('a first burst waits for servers that may announce themselves (calls.md 2
   ada.serve(EVE)
   t.same(ada.take(), ['call 2 to eve'])
   ada.awaitsServers = false
-  ada.caller.handleRoom(ada.now)
+  ada.caller.handleRoom(0)
   t.same(ada.take(), ['call 3 to eve'])
 })
 
