@@ -15,7 +15,7 @@ export const ENTRY_HEAD_BYTES = 26
 
 /** A collector's subscription to the log of a node. It also acknowledges batches. */
 export interface LogSubscription {
-  readonly type: 'wish'
+  readonly type: 'subscription'
   /** Tells apart the collectors of one node. */
   readonly reader: number
   /** The least severe level. 0 unsubscribes. */
@@ -81,7 +81,7 @@ export function isSevere(entry: BatchEntry): boolean {
 export function encodeLogMessage(message: LogMessage): Uint8Array {
   const writer = new Writer()
   if (message.type === 'offer') return writer.u8(OFFER).finish()
-  if (message.type === 'wish') {
+  if (message.type === 'subscription') {
     const { reader, level, keeps, bytesMax, timeMs, confirmed, kept } = message
     writer.u8(SUBSCRIPTION).u32(reader).u8(level).u8(Number(keeps)).u64(bytesMax)
     return writer.u64(whole(timeMs)).u32(confirmed).u32(kept).finish()
@@ -105,7 +105,7 @@ export function decodeLogMessage(bytes: Uint8Array): LogMessage | undefined {
   if (kind === SUBSCRIPTION) {
     const [reader, level, keeps, bytesMax] = [from.u32(), from.u8(), from.u8() !== 0, from.u64()]
     const [timeMs, confirmed, kept] = [msFrom(from), from.u32(), from.u32()]
-    return { type: 'wish', reader, level, keeps, bytesMax, timeMs, confirmed, kept }
+    return { type: 'subscription', reader, level, keeps, bytesMax, timeMs, confirmed, kept }
   }
   if (kind !== BATCH) return undefined
   const [reader, number, sentAt, timeMs] = [from.u32(), from.u32(), msFrom(from), msFrom(from)]

@@ -1,5 +1,6 @@
-// Decides which files a node loads when it starts, because Node.js pays for each file and for each byte. Left alone, Rollup would cut a
-// node into dozens of files, because each verb of the command uses other modules.
+// Decides which files a node loads when it starts, because Node.js pays for each file and for each
+// byte. Left alone, Rollup would cut a node into dozens of files, because each subcommand uses
+// other modules.
 
 import { posix, resolve, sep } from 'node:path'
 

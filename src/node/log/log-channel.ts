@@ -1,5 +1,6 @@
-// The channel `lyre/log` of one node, shared by its own log and its collectors. Collectors subscribe with a `wish` message, and nodes
-// answer with batches of records. The node's own records reach its own collectors through here too.
+// The channel `lyre/log` of one node, shared by its own log and its collectors. Collectors send a
+// `subscription`, and nodes answer with batches of records. The node's own records reach its own
+// collectors through here too.
 // Spec: log.md 7.
 
 import { NO_BYTES, Reader, type Uuid } from '../../../protocol/base/bytes.ts'
@@ -149,7 +150,7 @@ export class LogExchange {
   ): void {
     const { clock, messageBytesMax: bytesMax } = this.#node
     const usual = { reader, bytesMax, timeMs: clock.wall(), confirmed: 0, kept: 0 }
-    this.send(uuid, encodeLogMessage({ type: 'wish', ...usual, ...subscription }))
+    this.send(uuid, encodeLogMessage({ type: 'subscription', ...usual, ...subscription }))
   }
 
   #read(peer: Sender, bytes: Uint8Array): void {
@@ -161,7 +162,7 @@ export class LogExchange {
       for (const reader of this.#readers.values()) reader.refuse()
     }
     if (message?.type === 'offer') this.#ask(peer.uuid)
-    else if (message?.type === 'wish') this.#server?.handleSubscription(peer.uuid, message)
+    else if (message?.type === 'subscription') this.#server?.handleSubscription(peer.uuid, message)
     else if (message !== undefined) this.#take(peer, message)
   }
 

@@ -56,7 +56,7 @@ t.test('nodes of both versions call each other, with what JSON can hold', async 
   )
 })
 
-t.test('a node with wishes exchanges values with one that knows no wishes', async (t) => {
+t.test('a node with subscriptions exchanges values with one that knows none', async (t) => {
   const network = { interface: '127.0.0.1', beaconPort: await freePort() }
   const old = former.createLyre({ name: 'old', ...network })
   const lyre = createLyre({ name: 'new', want: 'door', ...network })
@@ -69,7 +69,7 @@ t.test('a node with wishes exchanges values with one that knows no wishes', asyn
   await eventually('both have a value', () => [old, lyre].every((node) => keysOf(node).length > 0))
   t.same([keysOf(old), keysOf(lyre)], [['fan'], ['door']])
   lyre.want('light')
-  await eventually('the late wish has its value', () => keysOf(lyre).includes('light'))
+  await eventually('the late subscription has its value', () => keysOf(lyre).includes('light'))
   t.same(old.peerGroups(), [])
   t.notOk(old.diagnostics().counters['values-refused'])
 })

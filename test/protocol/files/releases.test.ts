@@ -41,7 +41,7 @@ t.test(
 )
 
 t.test(
-  'without a lineage the date decides, but brings nothing back (releases.md 2.3)',
+  'without an ancestry the date decides, but brings nothing back (releases.md 2.3)',
   async (t) => {
     const two = supersede(offerOf(2, 0), [offerOf(9, 1_000, { plain: { id: idOf(1) } })])
     t.same([replaces(two, offerOf(3, 500)), replaces(offerOf(3, 2_000), two)], [true, true])
@@ -50,7 +50,7 @@ t.test(
 )
 
 t.test(
-  'a long lineage stays short, and still names its first version (releases.md 2.1)',
+  'a long ancestry stays short, and still names its first version (releases.md 2.1)',
   async (t) => {
     const first = supersede(offerOf(0, 0), [])
     let last = first
@@ -88,7 +88,7 @@ t.test('a wrong release is ignored, and a hidden offer with it (releases.md 3.1)
 })
 
 t.test(
-  'the latest stage and all lineages count, in any order (releases.md 3.3 and 3.4)',
+  'the latest stage and all ancestries count, in any order (releases.md 3.3 and 3.4)',
   async (t) => {
     const catalog = new VersionCatalog()
     const said = (stage, at, replaces) => offerOf(1, at, { replaces, release: releaseAt(stage) })

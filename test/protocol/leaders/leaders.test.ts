@@ -43,7 +43,7 @@ t.test('messages have the bytes of the grammar, and may grow (leaders.md 2.1)', 
   t.throws(() => decodeLeaderMessage(bytesOf(`09 ${CONFIG}`)), { name: 'WireError' })
 })
 
-t.test('charters differ in their lease or in any voter (leaders.md 2.2)', async (t) => {
+t.test('configurations differ in their lease or in any voter (leaders.md 2.2)', async (t) => {
   t.ok(isSameConfig(config, structuredClone(config)))
   for (const change of [{ leaseMs: 5_001 }, { voters: ['a', 'bc', 'd'] }, { voters: ['a', 'b'] }]) {
     t.notOk(isSameConfig(config, { ...config, ...change }))
@@ -163,7 +163,7 @@ t.test('a rival bars until a fifth of its lease after its term (leaders.md 6.3)'
   t.notOk(outlookTracker.outlookAt(52_000).isBarred)
 })
 
-t.test('only a higher charter that can elect a leader bars (leaders.md 6.3)', async (t) => {
+t.test('only a higher configuration that can elect a leader bars (leaders.md 6.3)', async (t) => {
   const isBarredBy = (names, more, own = config) => {
     const outlookTracker = new OutlookTracker(own)
     const members = names.map((name) => member(name, { contends: true, ...more }))

@@ -14,7 +14,7 @@ const TODAY = Date.UTC(2026, 0)
 const HOUR_MS = 3_600_000
 const [ERROR, WARNING, INFO, DEBUG] = [1, 2, 3, 4]
 const SUBSCRIPTION = {
-  type: 'wish',
+  type: 'subscription',
   reader: 7,
   level: INFO,
   keeps: true,

@@ -194,7 +194,7 @@ t.test('a wrong value spoils its whole message (values.md 3.1)', async (t) => {
   t.match(known.list(undefined, 0), [{ key: 'a', value: 1 }])
 })
 
-t.test('the values of a gone owner stay for as long as it wished (values.md 3.4)', async (t) => {
+t.test('the values of a gone owner stay for as long as it asked (values.md 3.4)', async (t) => {
   const pair = new Pair()
   const { known, peer } = pair
   t.same(known.handleExit(peer, 0), [])
@@ -340,7 +340,7 @@ t.test('a value that is no longer wanted ends at its next change (values.md 4.5)
   pair.set('a', 2)
   t.same(pair.deliver(), [])
   pair.withdraw('')
-  t.same(pair.deliver(), [['a undefined -> 2']], 'a peer without wishes wants everything')
+  t.same(pair.deliver(), [['a undefined -> 2']], 'a peer without subscriptions wants everything')
 })
 
 t.test('wishes that come before the channel limit the first message (values.md 4.2)', async (t) => {
@@ -352,28 +352,34 @@ t.test('wishes that come before the channel limit the first message (values.md 4
   t.same(pair.deliver(), [['b undefined -> 0']])
 })
 
-t.test('a wish that is made again finds what the reader has kept (values.md 4.6)', async (t) => {
-  const pair = new Pair()
-  pair.set('a', 0)
-  pair.subscription('')
-  pair.subscription('a')
-  pair.own.handleEnter(READER)
-  pair.deliver()
-  pair.withdraw('a')
-  pair.subscription('a')
-  t.same([pair.deliver(), pair.values], [[], { a: 0 }])
-})
+t.test(
+  'a subscription that is made again finds what the reader has kept (values.md 4.6)',
+  async (t) => {
+    const pair = new Pair()
+    pair.set('a', 0)
+    pair.subscription('')
+    pair.subscription('a')
+    pair.own.handleEnter(READER)
+    pair.deliver()
+    pair.withdraw('a')
+    pair.subscription('a')
+    t.same([pair.deliver(), pair.values], [[], { a: 0 }])
+  },
+)
 
-t.test('a wish that fits into no group asks for its beginning (values.md 4.3)', async (t) => {
-  const sent = (subscription: string) => subscriptionOfGroup(groupOfSubscription(subscription))
-  t.equal(groupOfSubscription('room/*'), '~lyre/lyre/wish/room/*')
-  t.equal(sent('a\nb'), 'a*')
-  t.equal(sent('ä'.repeat(120)), `${'ä'.repeat(94)}*`)
-  t.equal(sent('a'.repeat(255))?.length, 190)
-  t.equal(subscriptionOfGroup('~lyre/lyre/values'), undefined)
-})
+t.test(
+  'a subscription that fits into no group asks for its beginning (values.md 4.3)',
+  async (t) => {
+    const sent = (subscription: string) => subscriptionOfGroup(groupOfSubscription(subscription))
+    t.equal(groupOfSubscription('room/*'), '~lyre/lyre/wish/room/*')
+    t.equal(sent('a\nb'), 'a*')
+    t.equal(sent('ä'.repeat(120)), `${'ä'.repeat(94)}*`)
+    t.equal(sent('a'.repeat(255))?.length, 190)
+    t.equal(subscriptionOfGroup('~lyre/lyre/values'), undefined)
+  },
+)
 
-t.test('an owner keeps at most 128 wishes of a peer (values.md 4.7)', async (t) => {
+t.test('an owner keeps at most 128 subscriptions of a peer (values.md 4.7)', async (t) => {
   const subscriptions = new PeerSubscriptions()
   subscriptions.remove(READER, 'a')
   subscriptions.add(READER, '')
@@ -386,7 +392,7 @@ t.test('an owner keeps at most 128 wishes of a peer (values.md 4.7)', async (t) 
   t.equal(subscriptions.of(READER), undefined)
 })
 
-t.test('an owner that is told of no wishes sends everything (values.md 4.1)', async (t) => {
+t.test('an owner that is told of no subscriptions sends everything (values.md 4.1)', async (t) => {
   const own = new OwnValues(() => false, 1_000_000)
   own.handleEnter(READER)
   t.ok(own.isPending(READER))
@@ -434,7 +440,7 @@ t.test('an owner that exits after its successor came keeps nothing (values.md 3.
   )
 })
 
-t.test('a pattern may be wanted if its beginning and that of a wish agree', async (t) => {
+t.test('a pattern may be wanted if its beginning and that of a subscription agree', async (t) => {
   const subscriptions = ['roof/wind', 'bed/*']
   const patterns = ['roof/wind', 'roof/*', 'bed/1/*', '*', 'roof/rain', 'roof/wind/*', 'shed/*']
   t.same(

@@ -51,7 +51,7 @@ t.test(
   },
 )
 
-t.test('wishes add up, and a key is wanted until the last one is withdrawn', async (t) => {
+t.test('subscriptions add up, and a key is wanted until the last one is withdrawn', async (t) => {
   const { simulation, nodes } = await startNodes(t, {}, { want: 'door' })
   const [ada, bob] = nodes
   const [heard, messages] = [listen(bob), tap(bob)]
@@ -78,7 +78,7 @@ t.test('wishes add up, and a key is wanted until the last one is withdrawn', asy
   t.same(heard, ['room/2 undefined -> 0', 'room/1 undefined -> 3'])
 })
 
-t.test('a wish takes nothing from a node that wants everything', async (t) => {
+t.test('a subscription takes nothing from a node that wants everything', async (t) => {
   const { simulation, nodes } = await startNodes(t, {}, {})
   const [ada, bob] = nodes
   for (const key of ['door', 'light']) ada.set(key, 0)
@@ -88,7 +88,7 @@ t.test('a wish takes nothing from a node that wants everything', async (t) => {
 })
 
 t.test(
-  'a late wish finds the values of an owner that ignores wishes (values.md 4.6)',
+  'a late subscription finds the values of an owner that ignores subscriptions (values.md 4.6)',
   async (t) => {
     const { simulation, nodes } = await startNodes(t, {}, { want: [] })
     const [old, bob] = nodes
@@ -140,7 +140,7 @@ t.test('a reader ends with the values that it wants, in any order of events', as
   }
 })
 
-t.test('wrong wishes are refused with the reason, and change nothing', async (t) => {
+t.test('wrong subscriptions are refused with the reason, and change nothing', async (t) => {
   const { simulation, nodes } = await startNodes(t, {}, { want: [], limits: { peerGroupsMax: 4 } })
   const [ada, bob] = nodes
   const refuses = (act, message) => t.throws(act, { name: 'UsageError', message })
