@@ -68,7 +68,10 @@ const OUTPUT = {
   plugins: [objectSizes()],
 }
 
-/** Unless chunks.mjs has named it, a chunk is named after its last module, which imports the others: `json/events.ts` gives `json-events`. */
+/**
+ * Unless chunks.mjs has named it, a chunk is named after its last module, which imports the others:
+ * `json/event-lines.ts` gives `json-event-lines`.
+ */
 function chunkName({ name, moduleIds }) {
   if (name.startsWith('src/')) return name
   // The helpers of plugins have no file, and their ids begin with a zero byte.
