@@ -63,7 +63,25 @@ export interface RunningSync {
   close(): void
 }
 
-/** One node's view of its peers and groups. */
+/**
+ * One node's view of its peers and groups. It does no I/O: the caller owns the connections, the
+ * clock and the timer.
+ *
+ * Call start() first. Then report what happens with the `handle...` methods, and give commands such
+ * as join() and whisper(). After each input or command:
+ *
+ * 1. Call pollEffect() until it returns undefined, and handle the effects in order. The state is
+ *    settled by then, so a handler may give further commands.
+ * 2. Report the outcome of each `dial` with handleLink(). For `write`, send the messages of
+ *    mailbox(), and then call handleWritten().
+ * 3. Set one timer to pollTimeout(), and call handleTimeout() when it fires. It may fire early or
+ *    late.
+ *
+ * Each `now` is in milliseconds, from one clock that never goes back.
+ *
+ * To leave, call askForeign(), and stop() once `awaited` is false or you cannot wait longer. Write
+ * what is left in the mailboxes, close all connections, and call finish().
+ */
 export class Harmony {
   readonly #core: Core
 
