@@ -45,6 +45,6 @@ export const interval: ScheduledKind<'interval'> = {
   cause: ({ machines, everyMs }, { target }) =>
     machines.map((name) => (target.fireEarly?.(name, everyMs) ? () => {} : undefined)),
   describe: ({ everyMs }, { who }) =>
-    `the timer that ${who} repeats every ${describeLength(everyMs)} fired early`,
+    `the timer of ${who} that repeats every ${describeLength(everyMs)} fired early`,
   sparedBy: () => ['clock'],
 }

@@ -17,6 +17,8 @@ export const PROBE_START = '2026-05-31T09:07:13.457'
 
 /** Timers fire a little late, so that a delay which is computed from the clock is never round. */
 const LATE_MS = 7
+/** Such a timer may not have fired yet, so it is unknown whether it reads the clock. */
+const LONG_MS_MIN = 30_000
 /** Enough ticks for a yearly job whose delays are capped at a day. */
 const LONG_TICKS_MAX = 400
 /** How often a job may send, write or print: for two days if it looks at the calendar. */
@@ -77,7 +79,7 @@ export async function probeJobs(run: ProbedRun): Promise<JobTimes[]> {
 /** A short timer that ignores the clock does the same in each run. */
 function mayBeScheduled(job: Job): boolean {
   if (job.pending === undefined || job.realm.isOver || job.isDeadline) return false
-  return job.sites.length > 0 && (job.delayMs >= MINUTE_MS || job.readings.size > 0)
+  return job.sites.length > 0 && (job.delayMs >= LONG_MS_MIN || job.readings.size > 0)
 }
 
 class Probe {

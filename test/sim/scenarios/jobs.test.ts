@@ -73,6 +73,8 @@ const JOBS = {
     ),
   'with delays capped at 30 s': (work) => capped(nextAt(4, 41), 30_000, work),
   'that is planned 40 s after the start': (work) => setTimeout(() => daily(3, 17, work), 40_000),
+  'that is planned late, with capped delays': (work) =>
+    setTimeout(() => capped(nextAt(4, 41), 30_000, work), 40_000),
   'that polls each second': (work) => setInterval(() => isNow(1, 5, 40) && work(), 1_000),
   'that polls each minute with every()': (work, { lyre }) =>
     lyre.every(60_000, () => isNow(4, 22, 53) && work()),
