@@ -16,6 +16,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { parseArgs, promisify } from 'node:util'
 import type { Lyre } from 'lyre'
 import type { Observer, Random, Simulation } from 'lyre/sim'
+import { benchGreenhouse, GREENHOUSE } from './sim-greenhouse.ts'
 import { benchSweeps } from './sweeps.ts'
 
 const HELP = `npm run bench -- sim [options]
@@ -27,7 +28,8 @@ const HELP = `npm run bench -- sim [options]
   --bare           the core alone, without the judge
   --mesh           a full mesh
   --scenarios      only lyre sim FILE: speed, memory, shrinking and repro files
-  --seeds N        how many seeds each scenario plays; default: 200
+  --greenhouse     processor time of a seed, a single run and a shrunk failure
+  --seeds N        how many seeds each scenario plays; default: 200, greenhouse 10
   --lyre DIR       compares this build with another one: a package or its dist/
   --help           this`
 
@@ -42,7 +44,8 @@ function readOptions() {
         runs: { type: 'string', default: '5' },
         bare: { type: 'boolean', default: false },
         scenarios: { type: 'boolean', default: false },
-        seeds: { type: 'string', default: '200' },
+        greenhouse: { type: 'boolean', default: false },
+        seeds: { type: 'string' },
         mesh: { type: 'boolean', default: false },
         lyre: { type: 'string' },
         help: { type: 'boolean', default: false },
@@ -61,6 +64,8 @@ function readOptions() {
       throw new Error(
         `--lyre has to be a package or its dist/; there is no ${entryOf(values.lyre)}`,
       )
+    if (values.greenhouse && values.lyre && !existsSync(join(values.lyre, GREENHOUSE)))
+      throw new Error(`with --greenhouse, --lyre has to be a built checkout with ${GREENHOUSE}`)
     return values
   } catch (error) {
     console.error(`${(error as Error).message}\n\n${HELP}`)
@@ -311,7 +316,7 @@ async function mesh(nodes: number): Promise<void> {
 }
 
 function scenarios(): void {
-  if (!benchSweeps(Number(values.seeds), Number(values.runs))) process.exitCode = 1
+  if (!benchSweeps(Number(values.seeds ?? 200), Number(values.runs))) process.exitCode = 1
 }
 
 /** The highest memory use so far. */
@@ -332,6 +337,9 @@ const cases = chosen !== undefined ? [chosen] : values.bare ? CASES : JUDGED
 
 if (values.entry !== undefined && chosen !== undefined) {
   console.log(JSON.stringify(await (values.bare ? measure(chosen, 1) : judged(chosen, 1))))
+} else if (values.greenhouse) {
+  const other = values.lyre && resolve(values.lyre)
+  benchGreenhouse(Number(values.seeds ?? 10), Number(values.runs), other)
 } else if (values.lyre !== undefined) {
   for (const one of cases) await compare(one, values.lyre)
 } else if (values.scenarios) {
