@@ -5,6 +5,8 @@ import type { Failure } from '../runs/schedule-shrinker.ts'
 import type { ScenarioVerdict } from '../scenarios/plan-and-result-types.ts'
 import type { AnyProgress, AnyVerdict } from './thread-messages.ts'
 
+export type { Failure }
+
 /** A run that came to its end. */
 export interface Ended<Verdict = AnyVerdict> {
   readonly type: 'ended'

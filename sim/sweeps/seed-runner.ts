@@ -1,4 +1,4 @@
-// Plays one seed after the other, and examines failures: it repeats them in a fresh thread, shrinks them, and finds out why two runs
+// Plays one seed after the other, and examines failures: it shrinks them, repeats them in a fresh thread, and finds out why two runs
 // differ.
 
 import { UsageError } from '../../src/errors.ts'
@@ -41,6 +41,8 @@ export interface ExamineOptions {
   readonly runsMax?: number | undefined
   /** Whether the time budget is used up. The search then ends with the smallest failure so far. */
   isLate?(): boolean
+  /** Called before the first further run, so that the user need not wait for all of them. */
+  began?(failure: Failure): void
   progress?(shrinking: Shrinking): void
 }
 
@@ -94,24 +96,42 @@ export class Lane {
     }
   }
 
-  /** Repeats a failed run in a fresh thread, and shrinks it if the failure repeats. If interrupted, returns the result so far. */
+  /** Shrinks a failed run, and checks that it repeats. If interrupted, returns what it has. */
   async examine(failed: Ended, options: ExamineOptions = {}): Promise<Ended> {
     const ended: Ended = { ...failed, isExamined: true }
     // Do not shrink a workload that runs for hours, because shrinking replays it many times.
     const isLong = !isOfScenario(ended.verdict) && ended.verdict.steps > SHRINK_STEPS_MAX.workload
     if (endingOf(ended) !== 'failed' || isLong) return ended
-    return await unlessEnded(ended, async () => {
-      const twin = await this.#playFresh(ended.verdict)
-      if (!isSame(ended.verdict, twin)) return { ...ended, twin }
-      const schedule = scheduleOf(ended.verdict)
-      if (schedule === undefined) return ended
-      const shrunk = await this.#shrink(ended.verdict, schedule, options)
-      if (shrunk.verdict === ended.verdict) return { ...ended, shrunk }
-      // Verify the shrunk run in a fresh thread, because the repro file has to work without any state left by earlier runs.
-      const fresh = await unlessEnded(shrunk.verdict, () => this.#playFresh(shrunk.verdict))
-      if (isSame(shrunk.verdict, fresh)) return { ...ended, shrunk }
-      return { ...ended, verdict: shrunk.verdict, twin: fresh }
+    options.began?.(failureOf(ended.verdict) as Failure)
+
+    const schedule = scheduleOf(ended.verdict)
+    const shrunk = schedule && (await this.#shrink(ended.verdict, schedule, options))
+    const examined = { ...ended, ...(shrunk && { shrunk }) }
+    return await unlessEnded(examined, async () => {
+      const mismatch = await this.#repeat(ended.verdict, shrunk?.verdict ?? ended.verdict)
+      return mismatch === undefined ? examined : { ...ended, ...mismatch }
     })
+  }
+
+  /**
+   * Repeats both runs in one fresh thread, because starting a thread costs as much as several runs.
+   * The shrunk run comes first: its repro file has to work without any state of earlier runs.
+   * @returns a run that did not repeat, with its twin.
+   */
+  async #repeat(
+    original: AnyVerdict,
+    shrunk: AnyVerdict,
+  ): Promise<Pick<Ended, 'verdict' | 'twin'> | undefined> {
+    const thread = await this.#pool.open()
+    try {
+      for (const verdict of new Set([shrunk, original])) {
+        const twin = await this.#playIn(thread, { plan: verdict.plan }, {})
+        if (!isSame(verdict, twin)) return { verdict, twin }
+      }
+      return undefined
+    } finally {
+      await thread.end()
+    }
   }
 
   /** Adds why the two runs of a scenario differ. */
@@ -196,7 +216,7 @@ export class Lane {
     }
   }
 
-  async #playFresh({ plan }: Pick<AnyVerdict, 'plan'>, listener: Audience = {}) {
+  async #playFresh({ plan }: Pick<AnyVerdict, 'plan'>, listener: Audience) {
     const thread = await this.#pool.open()
     try {
       return await this.#playIn(thread, { plan }, listener)

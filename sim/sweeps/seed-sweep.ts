@@ -2,6 +2,7 @@
 // many runs are played at once.
 
 import { describeInstant } from '../runs/faults/descriptions.ts'
+import type { Failure } from '../runs/schedule-shrinker.ts'
 import { endingOf, failureOf, type Outcome } from './outcome.ts'
 import { Lane } from './seed-runner.ts'
 import type { Job } from './thread-messages.ts'
@@ -21,6 +22,8 @@ export interface SweepOptions {
   jobOf(seed: number): Job
   /** Called often while runs are played. @param shrinking the seeds whose failures are being shrunk. */
   progress?(shrinking: readonly number[]): void
+  /** Gets a failure before it is shrunk. */
+  found?(seed: number, failure: Failure): void
   /** Gets the result of each seed, after `totals` has counted it. The lane waits for the promise. */
   ended(seed: number, outcome: Outcome): Promise<void> | void
 }
@@ -125,6 +128,7 @@ class Sweep {
       outcome = await lane.examine(outcome, {
         runsMax: this.#options.shrinkRunsMax,
         isLate: () => this.#isLate(),
+        began: (failure) => this.#options.found?.(seed, failure),
         progress,
       })
       this.#shrinking.delete(seed)

@@ -7,7 +7,7 @@ import type { Writable } from 'node:stream'
 import { formatLine, type JsonLine } from '../../../json/event-lines.ts'
 import { UsageError } from '../../../sim/index.ts'
 import { JunitFile } from '../../../sim/sweeps/junit-file.ts'
-import { type Ending, endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
+import { type Ending, endingOf, type Failure, type Outcome } from '../../../sim/sweeps/outcome.ts'
 import { counted, figure, pageResultOf, WORDS } from '../../../sim/sweeps/result-formatting.ts'
 import { Lane, type Shrinking } from '../../../sim/sweeps/seed-runner.ts'
 import { sweep } from '../../../sim/sweeps/seed-sweep.ts'
@@ -145,6 +145,7 @@ export class SimRunner {
           if (shrinking.length > 0) facts.splice(2, 0, `shrinking seed ${shrinking.join(', ')}`)
           this.#progress.show(this.#wallMs, share, facts)
         },
+        found: (seed, failure) => this.#announce(seed, failure),
         ended: (seed, outcome) => {
           this.#report(outcome, subject.reportAmongMany(seed, outcome))
           return this.#output.ready()
@@ -203,9 +204,20 @@ export class SimRunner {
         this.#progress.show(this.#wallMs, 1, [
           `failed; ${counted(faults, 'fault')} left after ${counted(runs, 'run')}`,
         ])
-      outcome = await lane.examine(outcome, { runsMax: this.#settings.shrink, progress })
+      outcome = await lane.examine(outcome, {
+        runsMax: this.#settings.shrink,
+        began: (failure) => this.#announce(seed, failure),
+        progress,
+      })
     }
     return await lane.explain(outcome)
+  }
+
+  /** Names a failure at once, because its report has to wait for many more runs. */
+  #announce(seed: number, { check, at }: Failure): void {
+    if (this.#json) return
+    this.#progress.clear()
+    this.#errors.write(`seed ${seed} broke "${check}" at ${instant(at)}; examining it\n`)
   }
 
   #audience(): Audience {

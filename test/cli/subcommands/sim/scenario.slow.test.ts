@@ -56,6 +56,7 @@ t.test('the shop of the reference has its bug, and passes with the fix', async (
   writeFileSync(file, shop)
   const found = await play()
   t.equal(found.code, 1)
+  t.match(found.errors, /^seed \d+ broke "sales are kept" at .*; examining it$/m)
   t.match(found.text, /power of store failed.*\n {2}at [\d.]+ s "sales are kept" was false/)
   writeFileSync(file, shop.replace(/appendFile\('sales', `.*`\)/, fix))
   t.match(await play(), { code: 0 })
