@@ -17,23 +17,25 @@ export class Ticks {
 
   /** Calls a callback of the event loop, and then its ticks. */
   runAfter(callback: () => void): void {
+    if (this.#queue !== undefined) {
+      callback()
+      return
+    }
+
     const queue: (() => void)[] = []
-    const run = () => {
+    this.#queue = queue
+    try {
       callback()
       for (const tick of queue) tick()
+    } finally {
+      this.#queue = undefined
     }
-    if (this.#queue === undefined) this.#runWith(queue, run)
-    else callback()
   }
 
   /** Calls code that Node.js runs from a promise, such as the top level of an ES module. */
   runAsPromise(act: () => void): void {
-    this.#runWith(undefined, act)
-  }
-
-  #runWith(queue: (() => void)[] | undefined, act: () => void): void {
     const outer = this.#queue
-    this.#queue = queue
+    this.#queue = undefined
     try {
       act()
     } finally {

@@ -1,6 +1,6 @@
 // Notices when a program begins real I/O. Virtual time does not wait for it, so the run cannot be repeated.
 
-import { createHook } from 'node:async_hooks'
+import { createHook, type HookCallbacks } from 'node:async_hooks'
 import { currentRealm } from './execution-context.ts'
 
 /** The kind of I/O for each resource type of `node:async_hooks`. */
@@ -31,14 +31,17 @@ const NO_WAIT = 'Virtual time does not wait for real I/O, and faults do not reac
 
 /** Reports real I/O to the realm that begins it. @returns a function that ends this. */
 export function watchRealIo(): () => void {
-  const hook = createHook({
+  const options: HookCallbacks & { readonly trackPromises: boolean } = {
+    // Hooks slow down each promise. Earlier versions of Node.js ignore this option.
+    trackPromises: false,
     init(_id, type) {
       const what = type === 'PROMISE' ? undefined : REAL_IO.get(type)
       if (what === undefined) return
       const realm = currentRealm()
       realm?.handlers.beginRealIo(realm, what)
     },
-  }).enable()
+  }
+  const hook = createHook(options).enable()
   return () => void hook.disable()
 }
 

@@ -109,11 +109,13 @@ export class ScenarioDefinition {
 
   /** The problems of all copies that are not down. */
   problems(): ProgramProblem[] {
-    // Checks call this after each event, and flatMap() is several times slower than these loops.
+    // Checks call this after each event, and flatMap() and spreading are several times slower.
     const problems: ProgramProblem[] = []
     for (const { name, nodes } of this.copies.values()) {
       for (const lyre of nodes) {
-        for (const problem of lyre.problems()) problems.push({ name, ...problem })
+        for (const { code, subject, text, severity, count, ageMs } of lyre.problems()) {
+          problems.push({ name, code, subject, text, severity, count, ageMs })
+        }
       }
     }
     return problems

@@ -144,7 +144,7 @@ export class Problems {
     const ranked: { readonly problem: Problem; readonly rank: number }[] = []
     for (const kind of this.#kinds()) {
       const problems = shownOf(kind, now).map((entry) => problemOf(entry, now))
-      problems.sort((one, other) => mildnessOf(one) - mildnessOf(other) || other.ageMs - one.ageMs)
+      if (problems.length > PROMINENT_MAX) problems.sort(bySeverityAndAge)
       problems.forEach((problem, index) => {
         ranked.push({ problem, rank: 2 * mildnessOf(problem) + Number(index >= PROMINENT_MAX) })
       })
@@ -275,7 +275,15 @@ export class Problems {
 }
 
 function shownOf(kind: Kind, now: number): Entry[] {
-  return [...kind.values()].filter(({ shownAt, endsAt }) => now >= shownAt && now < endsAt)
+  const shown: Entry[] = []
+  for (const entry of kind.values()) {
+    if (now >= entry.shownAt && now < entry.endsAt) shown.push(entry)
+  }
+  return shown
+}
+
+function bySeverityAndAge(one: Problem, other: Problem): number {
+  return mildnessOf(one) - mildnessOf(other) || other.ageMs - one.ageMs
 }
 
 function mildnessOf({ severity }: Problem): number {
