@@ -1,7 +1,7 @@
 // A realm is the execution context of one simulated process: its clock, its random numbers, and where its errors and its output go.
 // AsyncLocalStorage carries the realm through every `await`. The body and the checks of a scenario have a realm too.
 
-import { AsyncLocalStorage } from 'node:async_hooks'
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import type { NodeClock } from '../../src/base/node-clock.ts'
 import type { WorkWatcher } from '../../src/base/work-observer.ts'
 import { UsageError } from '../../src/errors.ts'
@@ -101,6 +101,8 @@ export class Realm {
   readonly ticks = new Ticks()
   /** Whether process.nextTick() callbacks run before promise callbacks, as in Node.js. */
   hasTicksFirst = false
+  /** Switching to this context is much cheaper than run(), which copies all stores twice. */
+  readonly #context = this.run(() => new AsyncResource('Realm', { requireManualDestroy: true }))
   #spinAt = Number.NaN
   #spinShare = 0
 
@@ -129,7 +131,10 @@ export class Realm {
     if (this.isOver) return
     try {
       this.countSpin('runs callbacks without a delay')
-      realms.run(this, this.hasTicksFirst ? () => this.ticks.runAfter(callback) : callback)
+      const act = this.hasTicksFirst ? () => this.ticks.runAfter(callback) : callback
+      // A timer arrives in its own context, which has the program's AsyncLocalStorage.
+      if (currentRealm() === undefined) this.#context.runInAsyncScope(act)
+      else this.run(act)
     } catch (error) {
       this.fail(error)
     }
