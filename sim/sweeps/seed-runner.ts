@@ -1,5 +1,5 @@
-// Plays one seed after the other, and examines failures: it shrinks them, repeats them in a fresh thread, and finds out why two runs
-// differ.
+// Plays one seed after the other, and examines failures: it shrinks them, repeats them in a fresh
+// thread, and finds out why two runs differ.
 
 import { UsageError } from '../../src/errors.ts'
 import type { Schedule } from '../runs/faults/scheduled-fault.ts'

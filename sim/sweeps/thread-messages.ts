@@ -2,6 +2,7 @@
 
 import type { Plan, Progress, Verdict } from '../runs/run.ts'
 import type { RunWifi } from '../runs/wifi.ts'
+import type { SharedBuild } from '../scenarios/files/bundle/shared-builds.ts'
 import type {
   CapacityTrial,
   ScenarioPlan,
@@ -30,6 +31,8 @@ export interface Setup extends ProjectLookup {
   /** The absolute path of the scenario. Without it, the thread plays Lyre's own workloads. */
   readonly scenario: string | undefined
   readonly compiler: Compiler | undefined
+  /** The programs that other threads have bundled. Earlier copies of Lyre leave it out. */
+  readonly bundled?: readonly SharedBuild[]
 }
 
 /** Overrides for the options of a scenario. */
@@ -76,6 +79,7 @@ export type ThreadMessage =
   | { readonly type: 'refused'; readonly reason: string; readonly mayCompile?: boolean }
   /** The scenario uses a project file that is not in `built`. */
   | { readonly type: 'unbuilt'; readonly file: string }
+  | { readonly type: 'bundled'; readonly build: SharedBuild }
   | { readonly type: 'exiting'; readonly stack: string }
   | { readonly type: 'progress'; readonly progress: AnyProgress }
   | { readonly type: 'lines'; readonly stream: Stream; readonly text: string }

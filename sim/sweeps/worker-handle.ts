@@ -4,6 +4,7 @@ import { Worker } from 'node:worker_threads'
 import { isOptionWarning } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import { isDebugged, shareDebugging } from '../scenarios/debugger.ts'
+import type { SharedBuild } from '../scenarios/files/bundle/shared-builds.ts'
 import { BuildNeeded } from '../scenarios/project/lookup.ts'
 import { LocalWorker } from './local-worker.ts'
 import { messageWithPlace, placeIn } from './stack-locations.ts'
@@ -32,6 +33,8 @@ export interface ThreadOptions extends Pick<Setup, 'scenario' | 'compiler' | 'pr
   /** The file that calls playTasks(). */
   readonly entry: string
   readonly heapMib: number
+  /** The bundled programs of the pool, by their keys. The thread uses them, and adds its own. */
+  readonly bundled: Map<string, SharedBuild>
   /** Whether to play in the main thread, for a debugger. */
   readonly isLocal?: boolean
   /** The processor time that one callback of a scenario may take. Default: ten seconds, and more on a slow machine. */
@@ -86,7 +89,16 @@ export class RunThread {
   constructor(options: ThreadOptions) {
     const { scenario, compiler, project, built } = options
     this.#options = options
-    const setup: Setup = { lyre: 'sim', shared: this.#shared, scenario, compiler, project, built }
+    const bundled = [...options.bundled.values()]
+    const setup: Setup = {
+      lyre: 'sim',
+      shared: this.#shared,
+      scenario,
+      compiler,
+      project,
+      built,
+      bundled,
+    }
     this.#worker = options.isLocal ? new LocalWorker(setup) : startWorker(setup, options)
     const events: NodeJS.EventEmitter = this.#worker
     events
@@ -164,6 +176,7 @@ export class RunThread {
     else if (message.type === 'progress') this.#listener.progress?.(message.progress)
     else if (message.type === 'lines') void this.#write(message.stream, message.text)
     else if (message.type === 'unbuilt') this.#finish()?.reject(new BuildNeeded(message.file))
+    else if (message.type === 'bundled') this.#options.bundled.set(message.build.key, message.build)
     else if (message.type === 'exiting')
       void this.end(`it calls process.exit()${placeIn(message.stack)}`)
     else if (message.type === 'refused') {

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path'
 import { getHeapStatistics } from 'node:v8'
 import { UsageError } from '../../src/errors.ts'
 import { isDebugged } from '../scenarios/debugger.ts'
+import type { SharedBuild } from '../scenarios/files/bundle/shared-builds.ts'
 import { projectFileNear } from '../scenarios/project/lookup.ts'
 import { type Compiler, compilersFor, resolveFrom } from './scenario-loader.ts'
 import { WATCH_GAP_MS } from './watchdog.ts'
@@ -52,6 +53,7 @@ export class WorkerPool {
   /** The builds that have begun, by their project files. */
   readonly #builds = new Map<string, Promise<void>>()
   readonly #built: string[] = []
+  readonly #bundled = new Map<string, SharedBuild>()
   readonly #timer: NodeJS.Timeout
   /** The compilers still to try. One that cannot load the scenario is dropped from the front. */
   #compilers: readonly (Compiler | undefined)[]
@@ -111,6 +113,7 @@ export class WorkerPool {
       scenario: this.#scenario,
       project,
       built,
+      bundled: this.#bundled,
       isLocal,
       compiler: compilers[0],
       heapMib: this.#heapMib,

@@ -5,6 +5,7 @@ import { isMainThread, parentPort, workerData } from 'node:worker_threads'
 import type { Moment } from '../../src/node/status/simulation-timeline.ts'
 import type { WireEvent } from '../../src/node/status/wire-reporter.ts'
 import { type Plan, run } from '../runs/run.ts'
+import { shareBuilds } from '../scenarios/files/bundle/shared-builds.ts'
 import type { ScenarioPlan } from '../scenarios/plan-and-result-types.ts'
 import { BuildNeeded, setProjectLookup } from '../scenarios/project/lookup.ts'
 import { planScenario, probeScenario, runScenario } from '../scenarios/run.ts'
@@ -86,6 +87,7 @@ async function load(file: string): Promise<Scenario | null> {
   }
   installVirtualGlobals()
   setProjectLookup(setup)
+  shareBuilds(setup.bundled ?? [], (build) => send({ type: 'bundled', build }))
   if (file === setup.project) return PROJECT_ALONE
   try {
     const exported = await importDefault(file, setup.compiler)

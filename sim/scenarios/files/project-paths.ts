@@ -10,6 +10,8 @@ const ROOT_MARKER_FILES = ['.git', 'pnpm-workspace.yaml', 'lerna.json', 'rush.js
 /** The folder with the nearest package.json above a file, or else the folder of the file. */
 export class Project {
   readonly folder: string
+  /** The real paths outside of the folder that have got a simulated path. */
+  readonly outsideFiles = new Set<string>()
   /** The folders outside of the project from whose `node_modules` the project loads packages. */
   readonly #owners = new Set<string>()
   /** The project's ancestor folders, nearest first. Their files also appear under the simulated `/`, because `..` stops there. */
@@ -30,6 +32,7 @@ export class Project {
   simulatedPathOf(real: string): string {
     const inside = relative(this.folder, real).replaceAll(sep, '/')
     if (!inside.startsWith('../') && !isAbsolute(inside)) return `/${inside}`
+    this.outsideFiles.add(real)
     const whole = real.replaceAll(sep, '/')
     const at = whole.indexOf(PACKAGES)
     if (at < 0) return this.#placeOutside(inside)

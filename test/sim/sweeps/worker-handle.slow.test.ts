@@ -17,7 +17,7 @@ t.test('a thread that fills its heap ends alone, wherever the limit lies', async
   const entry = join(newFolder(t), 'leak.mjs')
   writeFileSync(entry, LEAK)
   for (let heapMib = 24; heapMib <= 72; heapMib += 3) {
-    const thread = new RunThread({ entry, heapMib })
+    const thread = new RunThread({ entry, heapMib, bundled: new Map() })
     await t.rejects(thread.loaded, { message: 'it ran out of memory' }, `with ${heapMib} MiB`)
     await thread.end()
   }

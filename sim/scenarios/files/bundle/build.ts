@@ -19,6 +19,7 @@ const LOADS_LATE = /\b__require\d*\((?!\)|"[^"]*\.json"\))|createRequire|getBuil
 export interface Built {
   readonly text: string
   readonly map: SourceMap
+  readonly mapText: string
   readonly inputs: Esbuild.Metafile['inputs']
   readonly imported: Imported
   readonly main: string
@@ -99,9 +100,11 @@ async function buildOnce(
   const files = Object.keys(metafile.inputs).filter(
     (path) => !/^\w{2,}:/.test(path) && !path.endsWith(ORIGINAL),
   )
+  const mapText = textOf('.map') as string
   return {
     text: textOf('.js') as string,
-    map: new SourceMap(JSON.parse(textOf('.map') as string)),
+    map: new SourceMap(JSON.parse(mapText)),
+    mapText,
     inputs: metafile.inputs,
     imported,
     main: relative(project.folder, request.file).replaceAll('\\', '/'),

@@ -9,7 +9,6 @@ import { isDebugged } from '../../debugger.ts'
 import { guardCatchBlocks } from '../dead-process-unwinding.ts'
 import { builtInGlobalsIn, linkGlobals, share } from '../global-object.ts'
 import { Project } from '../project-paths.ts'
-import { build } from './build.ts'
 import { askForModuleObjects, prepareModuleObjects } from './common-js.ts'
 import { sourceMapComment } from './debug-source-map.ts'
 import { findUndeclared } from './implicit-globals.ts'
@@ -17,6 +16,7 @@ import { createNoteCall, findMockLines, instrumentMocks, type NoteCall } from '.
 import { LOADER, quote } from './module-names.ts'
 import type { BundleRequest } from './plugin.ts'
 import { resolveIn } from './require-resolve.ts'
+import { buildOrReuse, keyOf } from './shared-builds.ts'
 import { nameWithSources } from './stack-source-maps.ts'
 import {
   createLateScope,
@@ -89,7 +89,7 @@ export async function bundleAll(requests: readonly BundleRequest[]): Promise<Bun
   try {
     const all: Bundle[] = []
     for (const request of requests) {
-      const key = JSON.stringify([request.file, request.replaced, request.app])
+      const key = keyOf(request)
       if (!bundles.has(key)) {
         const esbuild = findEsbuild(request.file)
         used.add(esbuild)
@@ -125,7 +125,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   const refuse = (error: unknown): never => {
     throw explain(error, request.file, folder)
   }
-  const built = await build(esbuild, request, project).catch(refuse)
+  const built = await buildOrReuse(esbuild, request, project).catch(refuse)
   const { text, map, inputs, imported, main, files, own } = built
   // Strict mode also applies to nested code, so the bundle can be strict only if all its files are.
   const isStrict = files.every(
