@@ -158,7 +158,25 @@ function takeMessage(): ZmtpMessage {
   return message
 }
 
-/** One end of a connection. It takes and returns bytes; its owner has the stream. It keeps memory only while it needs it. */
+/**
+ * One end of a connection. It takes and returns bytes; its owner has the stream, the clock and the
+ * timer. It keeps memory only while it needs it.
+ *
+ * The owner has four duties:
+ *
+ * 1. Pass the bytes that arrive to handleBytes(), or read them into room() and call filled(). Do
+ *    not change them afterwards, because frames are views of them.
+ * 2. Call pollEvent() until it returns undefined, because nothing is parsed before that. You may
+ *    pause between two events. A message object is valid only until the next call.
+ * 3. After the constructor, pollEvent() and each method that queues something, write all that
+ *    pollOutput() returns, and call release(). If the stream still holds those buffers, call
+ *    drained() once it has finished with them.
+ * 4. Set a timer to pollTimeout(). When it fires, call handleTimeout(), and then pollEvent().
+ *
+ * Send messages only while `ready` is true. Bad input does not throw: it gives the last event,
+ * `closed`. Then write the remaining output, and close the stream. Whenever you drop a connection,
+ * call close() to free its memory.
+ */
 export class ZmtpConnection {
   readonly #socketType: AnySocketType
   readonly #publishes: boolean
