@@ -79,7 +79,7 @@ function keyPairOf(given: Uint8Array): KeyPair {
   const { x = '' } = nodeCrypto().createPublicKey(privateKey).export({ format: 'jwk' })
   const secretKey = given.slice()
   privateKeys.set(secretKey, privateKey)
-  return { publicKey: fromBase64(x), secretKey }
+  return { publicKey: fromBase64Url(x), secretKey }
 }
 
 /** X25519. Undefined if the result is zero, as for weak public keys. */
@@ -87,7 +87,7 @@ function multiply({ publicKey, secretKey }: KeyPair, theirs: Uint8Array): Uint8A
   const privateKey =
     privateKeys.get(secretKey) ??
     nodeCrypto().createPrivateKey({
-      key: { ...jwkOf(publicKey), d: toBase64(secretKey) },
+      key: { ...jwkOf(publicKey), d: toBase64Url(secretKey) },
       format: 'jwk',
     })
   const other = nodeCrypto().createPublicKey({ key: jwkOf(theirs), format: 'jwk' })
@@ -99,13 +99,13 @@ function multiply({ publicKey, secretKey }: KeyPair, theirs: Uint8Array): Uint8A
 }
 
 function jwkOf(publicKey: Uint8Array): JsonWebKey {
-  return { kty: 'OKP', crv: 'X25519', x: toBase64(publicKey) }
+  return { kty: 'OKP', crv: 'X25519', x: toBase64Url(publicKey) }
 }
 
-function toBase64(bytes: Uint8Array): string {
+function toBase64Url(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('base64url')
 }
 
-function fromBase64(text: string): Uint8Array {
+function fromBase64Url(text: string): Uint8Array {
   return new Uint8Array(Buffer.from(text, 'base64url'))
 }
