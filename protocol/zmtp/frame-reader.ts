@@ -190,8 +190,9 @@ export class FrameReader {
     this.#isQuiet = count <= QUIET_BYTES_MAX
     if (this.#target !== undefined) {
       this.#target.have += count
-      // The last few bytes of a record do not make a link quiet, or it would never get a window.
-      if (this.#reusesWindow) this.#isQuiet = false
+      // The last few bytes of a record or a large frame do not make a link quiet, or it would
+      // never get a window.
+      if (this.#reusesWindow || this.#target.size >= this.#largeBytes) this.#isQuiet = false
       return
     }
     this.#to += count

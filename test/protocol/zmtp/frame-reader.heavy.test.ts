@@ -253,3 +253,13 @@ t.test('random frames are written and read as specified', async (t) => {
     return left === 0 && given.digest('hex') === taken.digest('hex')
   })
 })
+
+t.test('a link keeps its window if a large frame ends with a short read', async (t) => {
+  const octets = octetsOf(0, pattern(131_072))
+  const reader = new FrameReader()
+  reader.add(octets.slice(0, -9))
+  t.notOk(reader.next(LIMIT))
+  reader.room()?.set(octets.subarray(-9))
+  reader.filled(9)
+  t.same([reader.next(LIMIT), reader.next(LIMIT), reader.room()?.length], [true, false, 4_096])
+})
