@@ -245,6 +245,8 @@ export class PieceFetcher {
 
   /** Sends as many requests as the limits allow (files.md 4.3). */
   #fill(now: number): void {
+    // The disk gets as much as one holder. More would only wait in memory.
+    const openBytesMax = Math.min(OPEN_BYTES_MAX, (this.#holders.size + 1) * HOLDER_BYTES_MAX)
     while (this.#wanted.size > 0) {
       const holder = this.#freeHolder()
       if (holder === undefined) return
@@ -257,7 +259,7 @@ export class PieceFetcher {
         continue
       }
       const size = this.#pieces.bytesOf(piece)
-      if (this.#openBytes > 0 && this.#openBytes + size > OPEN_BYTES_MAX) return
+      if (this.#openBytes > 0 && this.#openBytes + size > openBytesMax) return
       if (this.#openCount === OPEN_MAX) return
       this.#request(holder, piece, now)
     }

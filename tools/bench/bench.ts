@@ -27,7 +27,7 @@ const BENCHMARKS = new Map<string, Benchmark>(
     calls: { about: 'calls of services beside bare whispers' },
     feeds: { about: 'feeds beside nats-server and mosquitto', takes: OPTIONS },
     files: {
-      about: 'speed, whispers, swarm, small, change; needs Linux, nc, rsync and 10 GiB',
+      about: 'speed, memory, whispers, swarm, small, change; needs Linux, nc, rsync and 10 GiB',
       takes: '[CASE...]',
       command: [join(ROOT, 'test/network/run'), process.execPath],
     },

@@ -1,5 +1,6 @@
 /**
- * Measures files between machines in network namespaces: `npm run bench -- files [speed] [whispers] [swarm] [small] [change]`.
+ * Measures files between machines in network namespaces:
+ * `npm run bench -- files [speed] [memory] [whispers] [swarm] [small] [change]`.
  * `swarm` needs 10 GiB in the temporary folder. Prints medians of three rounds, or of LYRE_ROUNDS.
  */
 
@@ -19,10 +20,10 @@ const RECEIVERS = 8
 const SMALL_FILES = 10_000
 const WATCHED_FILES = 20_000
 const WATCH_MS = 30_000
-const MEASURES = { speed, whispers, swarm, small, change }
+const MEASURES = { speed, memory, whispers, swarm, small, change }
 const NODE = programPath('files-node')
 
-const { LYRE_NETWORK_IS_PRIVATE, LYRE_ROUNDS = '3' } = process.env
+const { LYRE_NETWORK_IS_PRIVATE, LYRE_ROUNDS = '3', LYRE_MIB = '1024' } = process.env
 if (LYRE_NETWORK_IS_PRIVATE !== 'yes') throw new Error('run this by npm run bench -- files')
 const chosen = process.argv.slice(2)
 const unknown = chosen.find((name) => !Object.hasOwn(MEASURES, name))
@@ -108,6 +109,17 @@ async function speed(): Promise<Record<string, number>> {
     'nc, MB/s': GIB / ms / 1e3,
     'Lyre, of nc': ms / got.ms,
     'delay of whispers, median, ms': quantile(got.busyTripsMs) - quantile(got.idleTripsMs),
+    'more memory at the publisher, MB': sent.memoryBytes / 1e6,
+    'more memory at the receiver, MB': got.memoryBytes / 1e6,
+  }
+}
+
+/** The memory of `speed` alone. LYRE_MIB chooses a smaller file. */
+async function memory(): Promise<Record<string, number>> {
+  createFile('memory', Number(LYRE_MIB) * MIB)
+  limit('tbf rate 1gbit burst 128k latency 10ms')
+  const [got, sent] = await oneToOne('memory')
+  return {
     'more memory at the publisher, MB': sent.memoryBytes / 1e6,
     'more memory at the receiver, MB': got.memoryBytes / 1e6,
   }

@@ -3,6 +3,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
+import { giveUpFrame } from '../../../protocol/base/frame-ownership.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import {
   decodeFilesMessage,
@@ -514,6 +515,10 @@ export class FilesHub {
       throw error
     }
     for (const message of messages) this.#handleMessage(uuid, message, bundled !== undefined)
+
+    // Transfers copy a part into its piece at once.
+    const [first] = messages
+    if (first?.type === 'part') giveUpFrame(first.content)
   }
 
   #handleMessage(uuid: Uuid, message: FilesMessage, isBundled: boolean): void {

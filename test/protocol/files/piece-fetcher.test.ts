@@ -66,6 +66,25 @@ t.test('a part that does not follow the last one is ignored (files.md 4.2)', asy
   t.same(take(), [{ type: 'write', piece: 0, bytes: Uint8Array.of(0, 1, 2, 3) }])
 })
 
+t.test('one holder and a slow disk need four buffers (files.md 4.3)', async (t) => {
+  const { fetcher, held } = create(list(10, MIB))
+  const content = new Uint8Array(MIB)
+  const buffers = new Set<Uint8Array>()
+  const unwritten: number[] = []
+  fetcher.handleHolder('a', 10, 0)
+  for (let count = 0; count < 10; count++) {
+    for (let effect = fetcher.pollEffect(); effect; effect = fetcher.pollEffect()) {
+      if (effect.type === 'write') buffers.add(effect.bytes)
+      if (effect.type !== 'request') continue
+      content[0] = effect.piece
+      fetcher.handlePart('a', { piece: effect.piece, offset: 0, size: MIB, content }, 0)
+      unwritten.push(effect.piece)
+    }
+    fetcher.handleWritten(unwritten.shift() as number, 0)
+  }
+  t.same([buffers.size, held.isComplete], [4, true])
+})
+
 t.test('requests are limited for each holder and in total (files.md 4.3)', async (t) => {
   const { fetcher, take } = create(list(100, MIB))
   fetcher.handleHolder('0', 100, 0)

@@ -3,6 +3,7 @@
 
 import { isEqual } from '../../../../protocol/base/bytes.ts'
 import { idToBytes, type OfferId } from '../../../../protocol/files/files.ts'
+import { SerialQueue } from '../../kit.ts'
 import type { FileStore } from '../file-store.ts'
 
 const NUMBER_BYTES = 4
@@ -13,6 +14,7 @@ export class PieceListFile {
   readonly #store: FileStore
   readonly #path: string
   readonly #id: Uint8Array
+  readonly #writes = new SerialQueue()
   #bytes = 0
   /** The pieces that are not in the file yet. `#listing` is the write that appends them. */
   #unlisted: number[] = []
@@ -46,12 +48,13 @@ export class PieceListFile {
     await this.add(pieces)
   }
 
-  /** Appends pieces to the list. Those added during a write are batched into the next write. */
+  /**
+   * Appends pieces to the list. Those added during a write are batched into the next write. It
+   * waits for no later write, because the caller holds the buffer of its piece meanwhile.
+   */
   add(pieces: readonly number[]): Promise<void> {
     this.#unlisted = this.#unlisted.concat(pieces)
-    this.#listing ??= this.#write().finally(() => {
-      this.#listing = undefined
-    })
+    this.#listing ??= this.#writes.take(() => this.#write())
     return this.#listing
   }
 
@@ -60,16 +63,17 @@ export class PieceListFile {
   }
 
   async #write(): Promise<void> {
-    while (this.#unlisted.length > 0) {
-      const numbers = this.#unlisted
-      this.#unlisted = []
-      const headBytes = this.#bytes === 0 ? ID_BYTES : 0
-      const bytes = new Uint8Array(headBytes + NUMBER_BYTES * numbers.length)
-      if (headBytes > 0) bytes.set(this.#id)
-      const view = new DataView(bytes.buffer, headBytes)
-      for (const [index, piece] of numbers.entries()) view.setUint32(index * NUMBER_BYTES, piece)
-      await this.#store.write(this.#path, this.#bytes, bytes)
-      this.#bytes += bytes.length
-    }
+    this.#listing = undefined
+    const numbers = this.#unlisted
+    this.#unlisted = []
+    if (numbers.length === 0) return
+
+    const headBytes = this.#bytes === 0 ? ID_BYTES : 0
+    const bytes = new Uint8Array(headBytes + NUMBER_BYTES * numbers.length)
+    if (headBytes > 0) bytes.set(this.#id)
+    const view = new DataView(bytes.buffer, headBytes)
+    for (const [index, piece] of numbers.entries()) view.setUint32(index * NUMBER_BYTES, piece)
+    await this.#store.write(this.#path, this.#bytes, bytes)
+    this.#bytes += bytes.length
   }
 }
