@@ -335,6 +335,12 @@ export class Writer {
     return this.u32(bytes.length).bytes(bytes)
   }
 
+  /** Makes room for this many more bytes, because growing in steps leaves garbage. */
+  reserve(count: number): this {
+    this.#size = this.#grow(count)
+    return this
+  }
+
   /** Discards what was written. */
   clear(): this {
     this.#size = 0

@@ -25,6 +25,7 @@ import {
 import type { BranchPosition } from './history-comparison.ts'
 import type { Range } from './ranges.ts'
 import { readerKeyOf, splitReaderKey } from './reader-ids.ts'
+import { bytesOfBatch } from './segment.ts'
 
 /** This prefix plus the feed's name gives both its channel and the key of its live value. */
 export const FEED_PREFIX = 'lyre/feeds/'
@@ -172,6 +173,8 @@ export function encodeFeedMessage(message: FeedMessage): Uint8Array {
       writeNumber(writer, message.id)
       writeNumber(writer, message.heldMs)
       writeEpochRanges(writer, message.epochRange ? [message.epochRange] : [])
+      // The size on the disk is a close estimate.
+      writer.reserve(message.batches.reduce((sum, batch) => sum + bytesOfBatch(batch), 0))
       writeBatches(writer, message.batches)
       writeWriters(writer, message.batches)
       break

@@ -3,6 +3,9 @@
 
 import { concatenate, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
+import { giveUpFrame } from '../base/frame-ownership.ts'
+import { freeBuffer } from '../base/free-buffer.ts'
+import { markFreeable } from './batch-buffers.ts'
 
 /** The most bytes of a message: the largest entry, or the longest HAVE, plus a margin. */
 export const MESSAGE_BYTES_MAX = 512 * 1_024
@@ -26,6 +29,7 @@ export class Assembler {
   #begun: Writer | undefined
 
   /**
+   * The caller must not use the part afterwards, because it may be freed.
    * @returns the message if this part completes one. Parts without their beginning are ignored.
    * @throws WireError if the message is too long (feeds.md 2.3).
    */
@@ -38,8 +42,15 @@ export class Assembler {
     if (begun.size + bytes.length > MESSAGE_BYTES_MAX) {
       throw new WireError('feeds.md 2.3', `a message of more than ${MESSAGE_BYTES_MAX} bytes`)
     }
-    if (flags & IS_LAST) return begun.size === 0 ? bytes : begun.bytes(bytes).finish()
-    this.#begun = begun.bytes(bytes)
+    if (flags & IS_LAST && begun.size === 0) return bytes
+
+    const { octets } = begun
+    begun.bytes(bytes)
+    giveUpFrame(part)
+    if (begun.octets !== octets) freeBuffer(octets)
+
+    if (flags & IS_LAST) return markFreeable(begun.finish())
+    this.#begun = begun
     return undefined
   }
 }

@@ -62,6 +62,7 @@ export function encodeBody(content: Header | StoredBatch): Uint8Array {
 
 function writeBatch(body: Writer, batch: Batch): Writer {
   const { parent, age } = batch
+  body.reserve(bytesOfBatch(batch))
   body.u8((parent === undefined ? 0 : HAS_PARENT) | (age.isExact ? IS_EXACT : 0))
   if (parent !== undefined) body.bytes(nameToBytes(parent))
   body.bytes(nameToBytes(batch.epoch)).u64(batch.epochFirst).u64(batch.first)

@@ -1,6 +1,7 @@
 // Connects a `Puller` state machine to the peer links and the clock, and passes the fetched entries to a reader or a keeper.
 // Spec: feeds.md.
 
+import { freeBatches } from '../../../protocol/feeds/batch-buffers.ts'
 import type { Answer, Handled, Have } from '../../../protocol/feeds/feeds.ts'
 import {
   Puller,
@@ -79,13 +80,19 @@ export class Pulling {
     this.#wake?.()
   }
 
-  /** Calls `consume` with each delivery in turn, until end(). If it returns false, the entries are delivered again. */
+  /**
+   * Calls `consume` with each delivery in turn, until end(). If it returns false, the entries are
+   * delivered again. Otherwise their values are freed, so it has to copy those that it keeps.
+   */
   async run(consume: (delivery: ReceivedDelivery) => Promise<boolean>): Promise<void> {
     while (!this.#hasEnded) {
       const delivery = this.puller.take()
       if (delivery === undefined) await this.#woken()
       else {
-        this.puller.finish(delivery, this.counts(delivery) && (await consume(delivery)))
+        const isDone = this.counts(delivery) && (await consume(delivery))
+        this.puller.finish(delivery, isDone)
+        // After a failure, some of the batches may still wait for the disk.
+        if (isDone) freeBatches(delivery.batches)
         this.proceed()
       }
     }

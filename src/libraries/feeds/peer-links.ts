@@ -3,6 +3,8 @@
 
 import { cut, type Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
+import { giveUpFrame, ownFrame } from '../../../protocol/base/frame-ownership.ts'
+import { freeBatches, freeEncoded } from '../../../protocol/feeds/batch-buffers.ts'
 import {
   decodeFeedMessage,
   encodeFeedMessage,
@@ -159,6 +161,7 @@ export class Links {
     return uuid === this.#self.uuid || (this.#links.has(uuid) && !this.#slowPeers.isAwaited(uuid))
   }
 
+  /** The caller must not use the values in the message afterwards, because they may be freed. */
   send(uuid: Uuid, message: FeedMessage): void {
     if (uuid === this.#self.uuid) {
       this.#scope.defer(() => this.#handlers.message(this.#self, message))
@@ -166,7 +169,13 @@ export class Links {
     }
     const link = this.#links.get(uuid)
     if (link === undefined) return
-    link.parts.push(...splitMessage(encodeFeedMessage(message), link.partBytes))
+
+    const encoded = encodeFeedMessage(message)
+    link.parts.push(...splitMessage(encoded, link.partBytes))
+    if (message.type === 'batch') {
+      freeEncoded(encoded)
+      freeBatches(message.batches)
+    }
     this.#write(uuid, link)
   }
 
@@ -193,7 +202,10 @@ export class Links {
       parts.length > WAITING_PARTS_MAX ||
       (!this.#slowPeers.mustWait(uuid) && parts.length > 0)
     ) {
-      this.#channel.send(uuid, parts.shift() as Uint8Array)
+      const part = parts.shift() as Uint8Array
+      ownFrame(part)
+      this.#channel.send(uuid, part)
+      giveUpFrame(part)
     }
   }
 

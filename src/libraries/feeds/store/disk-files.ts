@@ -1,6 +1,7 @@
 // Stores the files of a feed in a subfolder of the state folder. The subfolder is created with the first file.
 
 import { concatenate, NO_BYTES } from '../../../../protocol/base/bytes.ts'
+import { markFreeable } from '../../../../protocol/feeds/batch-buffers.ts'
 import { paddingAt } from '../../../../protocol/feeds/padding.ts'
 import { BLOCK_BYTES } from '../../../../protocol/feeds/retention.ts'
 import { folderNameOf } from '../../../../protocol/feeds/storage.ts'
@@ -74,7 +75,7 @@ export class DiskFiles implements Files {
     }
     try {
       return await closeAfter(this.#lyre.disk.open(this.pathOf(name)), async (file) => {
-        const bytes = new Uint8Array((end ?? (await file.stat()).size) - start)
+        const bytes = markFreeable(new Uint8Array((end ?? (await file.stat()).size) - start))
         try {
           return bytes.subarray(0, (await file.read(bytes, 0, bytes.length, start)).bytesRead)
         } catch (error) {

@@ -3,6 +3,7 @@
 import { concatenate, Writer } from '../../../../protocol/base/bytes.ts'
 import { FRAME_BYTES, writeRecord } from '../../../../protocol/base/checksummed-records.ts'
 import { type Batch, epochRangeOf } from '../../../../protocol/feeds/batch.ts'
+import { freeEncoded } from '../../../../protocol/feeds/batch-buffers.ts'
 import { ageAt, type Stamp, type StampedAge } from '../../../../protocol/feeds/entry-ages.ts'
 import { type EpochRange, extendEpochRanges } from '../../../../protocol/feeds/epoch-ranges.ts'
 import { intersect, type Range, subtract, unite } from '../../../../protocol/feeds/ranges.ts'
@@ -167,9 +168,10 @@ export class Log implements Usage {
     const stamp = this.#context.now()
     const bodies = batches.map((batch) => encodeBody({ origin: this.origin, writer, stamp, batch }))
     const oldest = { age: (batches[0] as Batch).age, stamp }
-    const size = bodies.reduce((sum, { length }) => sum + FRAME_BYTES + length, 0)
+    const size = bytesOfRecords(bodies)
     const first = this.#next
     const segment = await this.#write(bodies, this.#isFullFor(size, oldest), mayWait)
+    bodies.forEach(freeEncoded)
     segment.oldest ??= oldest
     segment.newest = { age: (batches.at(-1) as Batch).age, stamp }
     this.remember({ segment, first, offset: segment.size - size })
@@ -259,8 +261,9 @@ export class Log implements Usage {
     }
     const segment = isNew ? { first: this.#next, size: 0 } : (this.segments.at(-1) as Segment)
     const file = this.fileOf(segment.first)
-    const records = new Writer()
-    for (const body of segment.size === 0 ? [this.#header(), ...bodies] : bodies) {
+    const allBodies = segment.size === 0 ? [this.#header(), ...bodies] : bodies
+    const records = new Writer().reserve(bytesOfRecords(allBodies))
+    for (const body of allBodies) {
       writeRecord(records, file, segment.size + records.size, body)
     }
     const bytes = records.finish()
@@ -308,6 +311,10 @@ export class Log implements Usage {
     this.#charge += chargeOf(after) - chargeOf(before)
     this.#summary = undefined
   }
+}
+
+function bytesOfRecords(bodies: readonly Uint8Array[]): number {
+  return bodies.reduce((sum, { length }) => sum + FRAME_BYTES + length, 0)
 }
 
 /** Reports entries that were lost because a file is damaged. */
