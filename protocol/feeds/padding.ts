@@ -40,7 +40,7 @@ export function isPadding({ body }: StoredRecord): boolean {
 
 /**
  * The size of a segment without its padding, and without the remains of a torn write over that
- * padding (storage.md 11.3). Damaged bytes stay part of the size.
+ * padding (storage.md 11.2). Damaged bytes stay part of the size.
  * @param records the valid records in `bytes`, except padding.
  */
 export function unpaddedSizeOf(

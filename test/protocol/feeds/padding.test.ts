@@ -31,7 +31,7 @@ t.test('padding fills its block, and readers skip it (storage.md 11.1)', async (
   t.same([record.end, decodeBody(record.body)], [4_096, undefined])
 })
 
-t.test('each mix of old and new sectors ends at a whole record (storage.md 11.3)', async (t) => {
+t.test('each mix of old and new sectors ends at a whole record (storage.md 11.2)', async (t) => {
   const wrong = []
   // These ends put the border of a sector at each place in the frame of the padding.
   for (let end = 2_545; end <= 2_560; end++) {
@@ -53,7 +53,7 @@ t.test('each mix of old and new sectors ends at a whole record (storage.md 11.3)
   t.same(wrong, [])
 })
 
-t.test('a damaged last record is not taken for a torn write (storage.md 11.4)', async (t) => {
+t.test('a damaged last record is not taken for a torn write (storage.md 11.3)', async (t) => {
   for (const byte of [0, 0xff]) {
     for (const end of [520, 1_024, 4_096]) {
       t.equal(sizeOf(segmentOf([508, 700]).fill(byte, 512, end)), 4_096)

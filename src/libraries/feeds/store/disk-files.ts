@@ -156,7 +156,7 @@ export class DiskFiles implements Files {
     for (const [name, { start }] of this.#padded) await this.#cut(name, start)
   }
 
-  /** Replaces everything from `offset` on by these bytes and their padding (storage.md 11.2). */
+  /** Replaces everything from `offset` on by these bytes and their padding. */
   async #writeEnd(name: string, file: DiskFile, offset: number, bytes: Uint8Array): Promise<void> {
     // The first append gets no padding, because many programs append once and exit.
     const mayPad = this.#named.has(name) && bytes.length <= PADDED_BYTES_MAX

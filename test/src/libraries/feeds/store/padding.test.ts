@@ -13,7 +13,7 @@ async function padded() {
   return { pi, path: pi.files()[0], end: pi.store.logs()[0].bytes }
 }
 
-t.test('small appends leave the size of the file as it is (storage.md 11.2)', async (t) => {
+t.test('small appends leave the size of the file as it is', async (t) => {
   const { pi } = await padded()
   pi.calls.length = 0
   t.equal(pi.bytes(), 4_096)
@@ -51,7 +51,7 @@ t.test('a torn write over padding loses no confirmed entry, and is no damage', a
   }
 })
 
-t.test('padding does not hide damage to the last entry (storage.md 11.4)', async (t) => {
+t.test('padding does not hide damage to the last entry (storage.md 11.3)', async (t) => {
   const { pi, path, end } = await padded()
   pi.crash()
   pi.flip(path, end - 1)
@@ -60,7 +60,7 @@ t.test('padding does not hide damage to the last entry (storage.md 11.4)', async
   t.match(pi.problems, [{ kind: 'damage' }])
 })
 
-t.test('after a power cut, no segment counts its padding (storage.md 11.2)', async (t) => {
+t.test('after a power cut, no segment counts its padding', async (t) => {
   const pi = new Machine()
   await pi.open({ bytesMax: 65_536 })
   await pi.append(...Array(30).fill('x'.repeat(800)))
