@@ -10,7 +10,12 @@ change_run=(seeds check protocol test@20 contents heavy@26 budgets simulations@2
 
 # These have no version of their own: they name the versions that they need, or their result is the same on all.
 release_run=(check protocol budgets instructions contents seeds versions releases package windows systemd{,-install,-reinstall,-takeover})
-release_run+=({test,heavy,simulations,simulator,slow,docs,browser,interop,mqtt,network,fuzz}@{20,22,24,26})
+# These use the sockets, processes, files and memory of Node.js, which differ between its versions.
+release_run+=({test,slow,docs,network}@{20,22,24,26})
+# These mostly test logic, but also ciphers, threads and the simulator's copy of Node.js.
+release_run+=({heavy,simulator,interop}@{20,26})
+# These test logic or another program. The stage `versions` proves that a seed is the same on all.
+release_run+=({simulations,browser,mqtt,fuzz}@26)
 for file in .ci/stages/{scenarios,swarm}*.sh; do release_run+=("$(basename "$file" .sh)"); done
 release_run+=(bench)
 
@@ -49,7 +54,7 @@ slow_tests() {
   find test tools -name node_modules -prune -o -name '*.slow.test.ts' -print | sort | while read -r file; do
     case $file in
       test/repo/*) owner=docs ;;
-      */memory.slow.* | */storage.slow.* | */sim/scenario.slow.* | */greenhouse.slow.*) owner=slow ;;
+      test/src/host/* | */memory.slow.* | */sim/scenario.slow.* | */examples/*) owner=slow ;;
       test/src/*) owner=simulations ;;
       test/sim/* | test/cli/subcommands/sim/* | tools/fuzz/*) owner=simulator ;;
       *) owner=slow ;;

@@ -8,8 +8,6 @@ import { filesOfSuite, testsIn } from '../support/suites.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 const ON_LINUX = { skip: process.platform !== 'linux' && '.ci/run needs Linux' }
-/** These run on the versions of Node.js that they name themselves. */
-const WITH_OWN_VERSIONS = /^test\/(package|systemd)\//
 
 function linesOf(command, ...args) {
   return execFileSync(command, args, { cwd: ROOT, encoding: 'utf8' }).trim().split('\n')
@@ -35,22 +33,35 @@ function filesOf(commands, quick) {
   return new Set(named.flatMap((file) => [file, ...filesOfSuite(file)]))
 }
 
-t.test('the release run has each file of tests on each supported Node.js', ON_LINUX, async (t) => {
-  const quick = linesOf(process.execPath, 'node_modules/tap/dist/esm/run.mjs', 'list')
-  const plan = [...planOf('release')]
-  const all = [...testsIn('test'), ...testsIn('tools')]
-  const missing = (suffix) => {
-    const commands = plan.flatMap(([stage, commands]) => (stage.endsWith(suffix) ? commands : []))
-    const run = filesOf(commands, quick)
-    return all.filter((file) => !run.has(file))
-  }
-  t.ok(all.length > 400, 'there are files to find')
-  t.same(missing(''), [])
-  for (const version of [20, 22, 24, 26]) {
-    const left = missing(`@${version}`).filter((file) => !WITH_OWN_VERSIONS.test(file))
-    t.same(left, [], `on Node.js ${version}`)
-  }
-})
+t.test(
+  'the release run has each file of tests, on the versions that matter',
+  ON_LINUX,
+  async (t) => {
+    const quick = linesOf(process.execPath, 'node_modules/tap/dist/esm/run.mjs', 'list')
+    const plan = [...planOf('release')]
+    const missing = (files, suffix) => {
+      const commands = plan.flatMap(([stage, commands]) => (stage.endsWith(suffix) ? commands : []))
+      const run = filesOf(commands, quick)
+      return files.filter((file) => !run.has(file))
+    }
+
+    const all = [...testsIn('test'), ...testsIn('tools')]
+    t.ok(all.length > 400, 'there are files to find')
+    t.same(missing(all, ''), [])
+
+    const heavy = all.filter((file) => file.endsWith('.heavy.test.ts'))
+    const real = ['test/end-to-end', 'test/network', 'test/src/host'].flatMap(testsIn)
+    const onEach = [...quick, ...real.filter((file) => !heavy.includes(file))]
+    for (const version of [20, 22, 24, 26]) {
+      t.same(missing(onEach, `@${version}`), [], `quick tests and real I/O on Node.js ${version}`)
+    }
+
+    const onBothEnds = [...heavy, ...['test/cli', 'test/sim', 'test/interop'].flatMap(testsIn)]
+    for (const version of [20, 26]) {
+      t.same(missing(onBothEnds, `@${version}`), [], `the command and peers on Node.js ${version}`)
+    }
+  },
+)
 
 t.test('the release run has each stage, and all that a change gets', ON_LINUX, async (t) => {
   const release = linesOf('bash', '.ci/run', '--list', 'release')
@@ -67,7 +78,7 @@ t.test(
   'a stage of the release run is chosen on all its versions, or on one',
   ON_LINUX,
   async (t) => {
-    const chosen = linesOf('bash', '.ci/run', '--list', 'release', 'mqtt', 'check', 'slow@22')
-    t.same(chosen, ['mqtt@20', 'mqtt@22', 'mqtt@24', 'mqtt@26', 'check', 'slow@22'])
+    const chosen = linesOf('bash', '.ci/run', '--list', 'release', 'docs', 'check', 'slow@22')
+    t.same(chosen, ['docs@20', 'docs@22', 'docs@24', 'docs@26', 'check', 'slow@22'])
   },
 )
