@@ -15,14 +15,17 @@ async function main(): Promise<void> {
     await playTasks((event) => captureLine(captured(event, CONTENT_BYTES)))
     return
   }
+
   const { argv, stdin: input, stdout: output, stderr: errors, env: variables } = process
   // Both streams fail when the terminal is closed. Ignore that, so that the subcommand can still say goodbye to its peers.
   for (const stream of [output, errors]) stream.on('error', () => {})
+
   const leaving = new AbortController()
   let hasSucceeded = false
   const succeeded = () => {
     hasSucceeded = true
   }
+
   const giveUp = () => {
     if (output.writableLength > 0) {
       const saved = hasSucceeded ? '; everything is saved' : ''
@@ -30,6 +33,7 @@ async function main(): Promise<void> {
     }
     process.exit(hasSucceeded ? 0 : 1)
   }
+
   for (const [name, number] of Object.entries({ SIGINT: 2, SIGTERM: 15, SIGHUP: 1 })) {
     process.on(name, () => {
       // The first signal starts a graceful shutdown; the second exits at once.
@@ -38,6 +42,7 @@ async function main(): Promise<void> {
       setTimeout(giveUp, LEAVE_TIMEOUT_MS).unref()
     })
   }
+
   const { signal } = leaving
   const [, file = '', ...args] = argv
   process.exitCode = await call(args, { input, output, errors, variables, signal, file, succeeded })

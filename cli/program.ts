@@ -223,11 +223,13 @@ export async function call(args: readonly string[], io: ProcessIo): Promise<numb
   const { output, errors } = io
   guard(output, { isData: !('isTTY' in output && output.isTTY === true) })
   guard(errors, { isData: false })
+
   let failure: NodeJS.ErrnoException | undefined
   const fail = (error: Error) => {
     failure ??= error
   }
   output.on('error', fail)
+
   const run: Call = { io, exitCode: 0 }
   let usageError = ''
   try {
@@ -240,6 +242,7 @@ export async function call(args: readonly string[], io: ProcessIo): Promise<numb
   } catch (error) {
     if (!(error instanceof CommanderError)) return await report(error, args, io)
     if (usageError !== '') errors.write(await withoutSecrets(usageError, args, io))
+
     // Flush any help text that Commander wrote, to detect write errors. EPIPE is ignored: the reader may simply have read enough.
     await new Promise((resolve) => output.write('', () => setImmediate(resolve)))
     if (failure !== undefined && failure.code !== 'EPIPE') {
@@ -282,6 +285,7 @@ export async function createProgram(
     .exitOverride()
     .hook('preAction', (_, subcommand) => completeFlags(subcommand as Subcommand, run))
     .addHelpText('after', EXAMPLES)
+
   for (const [name, { what, heading, load, isHidden: hidden = false }] of SUBCOMMANDS) {
     const subcommand = program
       .command(name, { hidden })
@@ -292,6 +296,7 @@ export async function createProgram(
     // The other commands get this flag with --key.
     if (name === 'dev' || name === 'sim') withProject(subcommand)
   }
+
   // Load these now, because a subcommand that fails may no longer be able to open files.
   if (SUBCOMMANDS.has(called)) await loadFormatters()
   return program

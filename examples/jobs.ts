@@ -58,6 +58,7 @@ function runQueue(lyre: Lyre): void {
       void lyre.stop()
     },
   })
+
   lyre.on('exit', ({ peer }) => {
     idle.delete(peer.uuid)
     for (const [job, worker] of taken) {

@@ -72,6 +72,7 @@ async function waitForPeers(
 function execute(lyre: Lyre, { verb, fields }: Command): CommandReply {
   const object = fields[verb] as string
   const { content } = fields as { content: (string | Uint8Array)[] }
+
   switch (verb) {
     case 'join':
       lyre.join(object)

@@ -24,6 +24,7 @@ const NO_CONTENT = 'content is a string, an array of strings, or {"base64":"..."
 /** An event at `time`, in milliseconds since the epoch. Write it with encodeLine(), because it may contain a LongJson. */
 export function eventToJson(event: LyreEvent | OverrunEvent, time: number): JsonLine {
   const head = { event: event.type, time }
+
   switch (event.type) {
     case 'enter': {
       const { endpoint, headers } = event.peer
@@ -35,6 +36,7 @@ export function eventToJson(event: LyreEvent | OverrunEvent, time: number): Json
     case 'leave':
     case 'leader':
       return { ...head, ...identityOf(event.peer), group: event.group }
+
     case 'shout': {
       const { peer, group, content } = event
       return { ...head, ...identityOf(peer), group, content: contentToJson(content) }
@@ -46,6 +48,7 @@ export function eventToJson(event: LyreEvent | OverrunEvent, time: number): Json
       const values = { value: valueToJson(value), previous: valueToJson(previous) }
       return { ...head, ...identityOf(peer), key, ...values, ...termsToJson(event) }
     }
+
     case 'evasive':
     case 'silent':
       return { ...head, ...identityOf(event.peer) }

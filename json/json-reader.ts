@@ -112,6 +112,7 @@ function takeFrames(json: Buffer, frames: Uint8Array[]): Buffer {
   const parts: Uint8Array[] = []
   let copied = 0
   let isContent = false
+
   const take = (start: number, end: number, frame: Uint8Array): void => {
     parts.push(
       json.subarray(copied, start),
@@ -119,6 +120,7 @@ function takeFrames(json: Buffer, frames: Uint8Array[]): Buffer {
     )
     copied = end
   }
+
   scan(json, (start, end, depth) => {
     if (depth === 1 && isKey(json, end)) {
       isContent = end - start < NEAR_BYTES && json.toString('latin1', start, end) === '"content"'
@@ -128,6 +130,7 @@ function takeFrames(json: Buffer, frames: Uint8Array[]): Buffer {
       const closing = /^\s*\}/.exec(json.toString('latin1', end, end + NEAR_BYTES))?.[0]
       const isBase64 = opening !== undefined && closing !== undefined
       if (!isBase64 && !isContent) return
+
       const text = unescaped(json.subarray(start + 1, end - 1))
       const frame = isBase64 ? fromStrictBase64(text.toString('latin1')) : text
       if (frame === undefined) throw new UsageError('the value of "base64" is no base64')
@@ -135,6 +138,7 @@ function takeFrames(json: Buffer, frames: Uint8Array[]): Buffer {
       else take(start, end, frame)
     }
   })
+
   return frames.length === 0 ? json : Buffer.concat([...parts, json.subarray(copied)])
 }
 

@@ -136,6 +136,7 @@ export function followMap(
 ): () => void {
   const due = new Map<string, MapEntry>()
   let isWriting = false
+
   const writeAll = async (): Promise<void> => {
     isWriting = true
     for (const [key, entry] of due) {
@@ -145,10 +146,12 @@ export function followMap(
     }
     isWriting = false
   }
+
   const unwatch = map.watch(pattern, (entry) => {
     due.set(entry.key, entry)
     if (!isWriting) void writeAll()
   })
+
   return () => {
     unwatch()
     due.clear()

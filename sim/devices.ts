@@ -64,21 +64,25 @@ export async function createDevices(
 ): Promise<SimulatedDevices> {
   refuseUnknownOptions('createDevices()', options, { owner: true, enforce: true, networkKey: true })
   const { owner: name = 'laptop', enforce = true, networkKey = drawSimulatedKey(random) } = options
+
   const ciphers = createCiphers((count) => random.bytes(count))
   const machineOf = (machine: string): ListMachine => ({
     storage: storageOf(diskOf(machine)),
     prove: mix,
   })
   const ownerMachine = machineOf(name)
+
   // A partial host: a real one would count as a process, and keep its machine powered on after the last node crashes.
   const host = { ...ownerMachine, ciphers: async (): Promise<Ciphers> => ciphers } as Host
   const { recoveryKey } = await initDevicesAt(host, { networkKey: KEY_PATH, name, enforce })
   writeKeyFile(ownerMachine.storage, KEY_PATH, networkKey)
+
   const recovery = signingPairOf(ciphers, parseRecoveryKey(ciphers, recoveryKey))
   const owner = OwnDevice.find(ownerMachine, networkKey, devicePathOf(KEY_PATH)) as OwnDevice
   owner.prepare(ciphers)
   const editor = new ListEditor(owner)
   const pairs = new Map([[name, owner.pair()]])
+
   return {
     networkKey: KEY_PATH,
     admit(machine, device = {}) {
@@ -89,6 +93,7 @@ export async function createDevices(
       editor.grant(id, { name: machine, roles: grantedRoles(roles), nodes, invitation: '' })
       if (machine !== name) appoint(owner, recovery, id, roles.includes(OWNER))
       pairs.set(machine, pair)
+
       const [there, path] = [machineOf(machine), devicePathOf(KEY_PATH)]
       const { network, entries } = owner.list
       writeKeyFile(there.storage, KEY_PATH, networkKey)

@@ -155,6 +155,7 @@ export class NodeCreator {
       },
       handleWake: this.#loop.wake,
     })
+
     record.lyre = lyre
     this.nodes.set(lyre, record)
     history.fault({ type: 'create', node: record })

@@ -36,10 +36,12 @@ export class SimulationLoop {
   async run(endUs: number, done?: () => boolean): Promise<boolean> {
     if (this.#isRunning) throw new UsageError('run() is already running: await sleep() instead')
     this.#isRunning = true
+
     const clock = this.#clock
     try {
       // First, let promises that need no virtual time resolve.
       await turn()
+
       let instantSteps = 0
       for (let steps = 0; ; steps++) {
         this.#throwFailure()
@@ -53,12 +55,14 @@ export class SimulationLoop {
             `virtual time is stuck at ${clock.now} ms: a program schedules calls without a delay, again and again`,
           )
         }
+
         clock.step()
         if (!this.#isWoken && steps < STEPS_MAX) continue
         this.#isWoken = false
         steps = 0
         await turn()
       }
+
       clock.advance(endUs)
       return false
     } finally {

@@ -570,6 +570,7 @@ export class Simulation {
     const { timeoutMs = 60_000 } = options
     const endUs = this.#clock.nowUs + microseconds('timeoutMs', timeoutMs)
     const late = () => new TimeoutError(`runUntil() waited for ${timeoutMs} ms of virtual time`)
+
     if (typeof condition === 'function') {
       const isDone = (): boolean => {
         const result = condition()
@@ -581,6 +582,7 @@ export class Simulation {
       if (!(await this.#loop.run(endUs, isDone))) throw late()
       return undefined
     }
+
     let isSettled = false
     const settle = () => {
       isSettled = true

@@ -21,9 +21,11 @@ export async function waitForDelivery(
   let [confirmed, lost] = [0, 0]
   const isOpen = ({ uuid, waiting, unconfirmed }: Diagnostics['peers'][number]): boolean =>
     awaited.has(uuid) && waiting + unconfirmed > 0
+
   lyre.on('exit', ({ peer, lost: lostCount }) => {
     if (lostCount > 0 && awaited.delete(peer.uuid)) lost++
   })
+
   let hopelessAt = Number.POSITIVE_INFINITY
   /** The recipients that have exited while the message still waited for them. */
   const absent = new Set([...awaited].filter((uuid) => lyre.peer(uuid) === undefined))
@@ -39,7 +41,9 @@ export async function waitForDelivery(
       if (isHere || !absent.has(uuid)) confirmed++
       else lost++
     }
+
     if (awaited.size === 0) return { confirmed, lost, missing: false }
+
     const missing = open.some((peer) => isOwed(peer) || peer.state !== 'entered')
     const hopeful = open.some((peer) => isOwed(peer) && peer.state !== 'silent')
     hopelessAt = hopeful ? Number.POSITIVE_INFINITY : Math.min(hopelessAt, lyre.clock.now())

@@ -71,6 +71,7 @@ export class EventFormatter {
         return this.notice(
           `${this.nameOf(event.peer)} enters, from ${sanitize(event.peer.endpoint)}`,
         )
+
       case 'exit': {
         this.#colours.release(personOf(event.peer))
         const { peer, cause, lost } = event
@@ -79,6 +80,7 @@ export class EventFormatter {
         const rest = why.length === 0 ? '' : `: ${why.join('; ')}`
         return this.notice(`${this.nameOf(peer)} exits (${cause})${rest}`)
       }
+
       case 'join':
         return this.notice(`${this.nameOf(event.peer)} joins ${sanitize(event.group)}`)
       case 'leave':
@@ -93,6 +95,7 @@ export class EventFormatter {
         return this.notice(`${this.nameOf(event.peer)} is evasive: it has sent nothing for a while`)
       case 'silent':
         return this.notice(`${this.nameOf(event.peer)} is silent: it does not answer`)
+
       case 'shout':
         return this.#message(event.peer, `[${sanitize(event.group)}]`, event.content)
       case 'whisper':

@@ -45,6 +45,7 @@ export async function serveMetrics(
       'this network is sealed, and metrics are not encrypted: serve them at 127.0.0.1, or add --in-the-clear',
     )
   }
+
   const promClient = await loadPromClient()
   const server = createServer((request, response) => {
     answer(request, response, { promClient, lyre: node() }).catch((error: unknown) => {
@@ -52,6 +53,7 @@ export async function serveMetrics(
     })
   })
   server.on('connection', (socket) => socket.unref())
+
   server.listen(listenAt)
   try {
     await once(server, 'listening')
@@ -60,6 +62,7 @@ export async function serveMetrics(
     throw new NetworkError(text, { cause })
   }
   server.unref()
+
   const { address, family, port } = server.address() as AddressInfo
   const host = family === 'IPv6' ? `[${address}]` : address
   errors.write(`lyre: metrics are at http://${host}:${port}${PATH}\n`)

@@ -41,17 +41,20 @@ export async function* readEntries<Entry>(
   const bytes = withHoles(decodeStream(input, file))
   let number = 0
   let pending: Omit<Damage, 'isLast'> | undefined
+
   for await (const lines of readLines(bytes, format.lineBytesMax, file)) {
     const entries: Entry[] = []
     for (const line of lines) {
       // A hole and the text on both sides of it count as one line of the file.
       const own = line === HOLE ? number-- : ++number
       if (line !== HOLE && isBlank(line)) continue
+
       const entry = typeof line === 'string' ? format.parse(line) : undefined
       if (pending !== undefined && (entry !== undefined || pending.number !== own)) {
         damaged({ ...pending, isLast: false })
         pending = undefined
       }
+
       if (entry !== undefined) entries.push(entry)
       else {
         pending ??= { file, number: own, reason: reasonOf(line) }
@@ -60,6 +63,7 @@ export async function* readEntries<Entry>(
     }
     yield entries
   }
+
   if (pending !== undefined) damaged({ ...pending, isLast: true })
 }
 

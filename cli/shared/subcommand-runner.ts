@@ -123,11 +123,13 @@ export async function visit(
   const { network = REAL_NETWORK, errors } = io
   const options = { ...nodeOptions(settings), ...settings.options }
   const lyre = network.createLyre(asVisitor(options, settings.isObserver))
+
   try {
     for (const group of settings.group ?? []) lyre.join(group)
     return await perform(settings, io, async (context) => {
       showOwnWarnings(lyre, context)
       await serveMetrics(settings, () => lyre, errors)
+
       return act({
         ...context,
         lyre,
@@ -174,6 +176,7 @@ export async function perform(
   const leave = () => leaving.abort(signal.reason)
   signal.addEventListener('abort', leave)
   if (signal.aborted) leave()
+
   const json = settings.json === true
   try {
     const code = await act({
@@ -192,6 +195,7 @@ export async function perform(
       warn: (what) => void errors.write(`lyre: ${hideSecrets(what)}\n`),
       pause: (ms) => pauseOrThrow(ms, leaving.signal, network),
     })
+
     // Check for a broken pipe before the flush, because a reader that closes the pipe later has read everything.
     if (output.broken) return 1
     await output.ready()

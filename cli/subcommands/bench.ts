@@ -62,6 +62,7 @@ export function declare(subcommand: Subcommand): void {
       parseTimeoutMs,
     )
   withWait(subcommand, 'how long to look for the peer', { ms: WAIT_MS })
+
   withChoice(subcommand, ['serve'], [ARGUMENTS, 'peer'])
   subcommand.hook('preAction', () => {
     const [word] = subcommand.args
@@ -69,6 +70,7 @@ export function declare(subcommand: Subcommand): void {
     if (word === subcommand.getOptionValue('peer')) return
     subcommand.error(`error: --peer and '${word}' name different peers: give one of them.`)
   })
+
   withNetwork(withJson(withMetrics(withName(subcommand)))).addHelpText(
     'after',
     `
@@ -104,6 +106,7 @@ interface Count {
 async function serve({ lyre, signal, print, printJson }: Visit): Promise<number> {
   const counts = new Map<string, Count>()
   lyre.join(GROUP)
+
   lyre.on('whisper', ({ peer, content }) => {
     const [word, payload] = content
     if (word === undefined || payload === undefined || word.length !== 1) return
@@ -125,14 +128,17 @@ async function serve({ lyre, signal, print, printJson }: Visit): Promise<number>
         lyre.whisper(peer, [END, JSON.stringify(counts.get(peer.uuid) ?? null)])
     }
   })
+
   lyre.on('exit', ({ peer }) => counts.delete(peer.uuid))
   lyre.on('enter', ({ peer }) =>
     print(`${sanitize(peer.name)} enters, from ${sanitize(peer.endpoint)}`),
   )
+
   await lyre.start({ signal })
   const { uuid, name, endpoint, headers } = lyre
   printJson({ event: 'start', time: Date.now(), uuid, name, endpoint, headers })
   print(`${sanitize(name)} answers at ${endpoint}; run lyre bench on another machine`)
+
   await new Promise((resolve) => signal.addEventListener('abort', resolve))
   return 0
 }
@@ -166,6 +172,7 @@ async function measure(
 ): Promise<number> {
   const { lyre, signal, print, printJson, printError } = visit
   await lyre.start({ signal })
+
   const peer = await findServer(visit, { to, timeoutMs: wait }).catch((error: unknown) => {
     if (!(error instanceof TimeoutError)) throw error
     const [who, where] = to === undefined ? ['anybody', 'another'] : [sanitize(to), 'that']
@@ -175,9 +182,11 @@ async function measure(
     )
   })
   if (peer === undefined) return 1
+
   print(
     `against ${sanitize(peer.name)} at ${sanitize(peer.endpoint)}, ${duration} ms for each figure`,
   )
+
   const connection = new BenchConnection(lyre, peer, signal)
   const results: Result[] = []
   for (const size of sizes) {
@@ -188,6 +197,7 @@ async function measure(
     results.push(result)
     printJson({ event: 'result', time: Date.now(), uuid: peer.uuid, name: peer.name, ...result })
   }
+
   print(tableOf(HEADS, results.map(cellsOf), { right: [0, 1, 2, 3, 4, 5] }))
   return 0
 }
@@ -293,6 +303,7 @@ async function measureOneWay(
 ): Promise<Result['oneWay']> {
   const payload = new Uint8Array(size)
   connection.send(BEGIN, payload.subarray(0, 0))
+
   const beganAt = performance.now()
   let messages = 0
   do {
@@ -302,11 +313,13 @@ async function measureOneWay(
     }
     await connection.drained()
   } while (performance.now() - beganAt < durationMs)
+
   const counted = countOf(await connection.request(END, payload.subarray(0, 0)))
   const seconds = (performance.now() - beganAt) / 1_000
   if (counted?.messages !== messages || counted.bytes !== messages * size) {
     throw new Error(`${counted?.messages ?? 0} of ${messages} messages arrived`)
   }
+
   return {
     messages,
     seconds,

@@ -125,12 +125,14 @@ async function callMethod(
   if (settings.all && settings.peer !== undefined) {
     throw new UsageError('--peer and --all exclude each other: give one of them')
   }
+
   const { args: file, jsonBytesMax = JSON_BYTES_MAX } = settings
   const args =
     file === undefined
       ? parseWords(words, jsonBytesMax, io)
       : await readArguments(file, jsonBytesMax, io)
   if (args === undefined) return Number(io.signal.reason)
+
   return visit({ ...settings, options: limitsOf(settings) }, io, async (visit) => {
     const { lyre, signal } = visit
     const { timeout: timeoutMs = TIMEOUT_MS } = settings
@@ -138,9 +140,11 @@ async function callMethod(
     const request = { service, method, args, options: { timeoutMs, findMs, signal } }
     const { errors } = io
     const printResult = printer(visit, settings, 'isTTY' in errors && errors.isTTY === true)
+
     // The first call of servers() makes the node track the services of its peers.
     servers(lyre)
     await lyre.start({ signal })
+
     try {
       if (settings.all) return await callAll(visit, settings, request, printResult)
       if (settings.peer === undefined) await callAny(visit, request, printResult)

@@ -112,6 +112,7 @@ function bash(subcommands: readonly Subcommand[]): string {
       values === undefined ? [] : [`    '${path} ${flag}') ${bashValues(values)}; return ;;`],
     ),
   ])
+
   const words = paths(subcommands).map(({ path, subcommand }) => {
     const offered = [...subcommand.subcommands.map(({ name }) => name), ...subcommand.words]
     const flags = subcommand.flags.map(({ flag }) => flag)
@@ -120,6 +121,7 @@ function bash(subcommands: readonly Subcommand[]): string {
       : ''
     return `    '${path}') COMPREPLY=($(compgen -W '${[...offered, ...flags].join(' ')}' -- "$cur"))${files} ;;`
   })
+
   const names = [...subcommands.map(({ name }) => name), '--help', '--version'].join(' ')
   const nested = paths(subcommands).filter(({ path }) => path.includes(' '))
   return `# For bash: eval "$(lyre completion bash)"

@@ -104,6 +104,7 @@ export function declare(subcommand: Subcommand): void {
     .option('--cert <file>', 'certificate of this client, as PEM', parsePath)
     .option('--cert-key <file>', 'private key of --cert, as PEM', parsePath)
     .option('--server-name <name>', 'name in the certificate of the broker', parseText)
+
   withMetrics(subcommand, 'let a sealed network use a broker or --metrics without TLS')
   withNetwork(withJson(withName(subcommand))).addHelpText(
     'after',
@@ -122,6 +123,7 @@ Examples:
   lyre mqtt mqtts://nas --site house --user house --ca ca.crt --link barn
   lyre mqtt mqtt://nas --site house --forget kitchen`,
   )
+
   subcommand.hook('preAction', () => {
     if (subcommand.getOptionValueSource('password') !== 'cli') return
     subcommand.error('error: others can see flags. Put the password into LYRE_MQTT_PASSWORD.')
@@ -191,19 +193,23 @@ function readPem(flag: string, path: string | undefined): string | undefined {
 async function bridge(visit: Visit, options: MqttBridgeOptions): Promise<number> {
   const { lyre, signal, print, printJson, warn } = visit
   const { site } = options
+
   lyre.on('warning', (warning) => {
     const { code, text, afterGoodbye } = warning
     if (afterGoodbye) return
     if (!OWN_WARNINGS.includes(code)) warn(warningLines(warning).join('\n'))
     printJson({ event: 'warning', time: Date.now(), code, text })
   })
+
   const onState = (state: MqttBridgeState) => {
     print(describeState(sanitize(site), state))
     printJson({ event: 'bridge', time: Date.now(), site, state })
   }
+
   await lyre.start({ signal })
   const { uuid, name, endpoint } = lyre
   printJson({ event: 'start', time: Date.now(), uuid, name, endpoint, site })
+
   try {
     const running = await bridgeMqtt(lyre, { ...options, onState })
     if (!signal.aborted) await once(signal, 'abort')

@@ -87,6 +87,7 @@ export function declare(subcommand: Subcommand): void {
     'pair without a code, by a file of lyre devices invite',
     parsePath,
   )
+
   withPeer(subcommand, 'with --join: the name that the other machine shows beside its code', {
     alias: '--from <peer>',
   })
@@ -109,6 +110,7 @@ export function declare(subcommand: Subcommand): void {
     )
     .addOption(new NodeFlag(TEXT_OPTIONS.scan))
   withDeviceKey(withKeyFile(subcommand, KEY_FLAG))
+
   withJson(
     withName(
       subcommand,
@@ -136,6 +138,7 @@ async function pair(settings: PairSettings, io: ProcessIo): Promise<number> {
   const { join, peer, from, replace, invitation, as } = settings
   // Without --join the key is only read, so it may be the key's text from a variable instead of a path.
   const key = (join ? undefined : settings.key) ?? keyFileOf(settings, io)
+
   if (!join && peer !== undefined) {
     throw new UsageError(`${from === undefined ? '--peer' : '--from'} goes with --join`)
   }
@@ -149,12 +152,14 @@ async function pair(settings: PairSettings, io: ProcessIo): Promise<number> {
         : `the invitation says what its machines become: give --${described} to ${ownCommand()} devices invite`,
     )
   }
+
   const visitor = (): ListSettings => visitorOf({ ...settings, key }, io)
   if (!join && (as ?? invitation) !== undefined && hasDeviceFile({ ...settings, key })) {
     // Sync the device list first, because other owners may have used a name or revoked a key.
     const code = await visitDevices(visitor(), io, async () => 0)
     if (code !== 0) return code
   }
+
   const code = await perform(settings, io, async (context) => {
     try {
       if (invitation === undefined)
@@ -173,6 +178,7 @@ async function pair(settings: PairSettings, io: ProcessIo): Promise<number> {
       return 1
     }
   })
+
   if (code !== 0 || as === undefined || !replace) return code
   const json = settings.json && { json: settings.json }
   return finishReplacement({ ...visitor(), ...json }, io, as)
@@ -202,6 +208,7 @@ async function offer(
       `there is no key in ${key}. Make one with ${command} secure, or get that of another machine with ${command} pair --join`,
     )
   }
+
   const endsAt = network.now + forMs
   const { as, role: roles, node: nodes, deviceKey, replace } = settings
   const device = { as, roles, nodes, deviceKey, replace }
@@ -212,9 +219,11 @@ async function offer(
     ...device,
     ...networkOf(settings),
   })
+
   const { name } = pairing
   const isLive = !settings.json && (io.output as Partial<WriteStream>).isTTY === true
   let cancel = () => {}
+
   const show = () => {
     const { code } = pairing
     const leftMs = Math.max(0, Math.round(endsAt - network.now))
@@ -227,10 +236,12 @@ async function offer(
       printJson({ event: 'code', time: Date.now(), code, name, leftMs })
     }
   }
+
   const endLine = () => {
     cancel()
     if (isLive) output.write('\n')
   }
+
   if (as === undefined && hasDeviceFile(settings)) {
     print(
       'Without --as, the other machine gets only the network key, and does not become a device.',
@@ -244,6 +255,7 @@ async function offer(
     print('That code is no longer valid: a wrong one was typed, or a machine left. The new code is')
     show()
   })
+
   const joined = await pairing.done.finally(endLine)
   const joinedName = sanitize(joined.name) || 'the other machine'
   printJson({
@@ -269,6 +281,7 @@ async function receive(
   const { key: file, replace } = settings
   const questions = new Questions(io, signal)
   const { isThere, formerKey } = inspectKeyFile(file)
+
   let device: Admitted | undefined
   try {
     if (isThere && !replace && !(await mayReplace(file, questions))) return 1
@@ -280,12 +293,14 @@ async function receive(
   } finally {
     questions.close()
   }
+
   if (device !== undefined) print(`This machine is the device ${describeAdmitted(device)} now.`)
   else if (hasDeviceFile(settings)) {
     print(
       'This machine keeps its device key. In another network, an owner has to admit it with lyre pair --as NAME.',
     )
   }
+
   const isOwn = file === userKeyFile(io.variables)
   const shown = hideSecrets(file)
   const use = isOwn
@@ -336,8 +351,10 @@ async function getKey(
     deviceKey,
     onAdmitted,
   } = settings
+
   let { peer: from } = settings
   let code = await askCode(questions, 'Code on the other machine: ')
+
   for (;;) {
     try {
       const options = { name, timeoutMs, formerKey, signal, ...networkOf(settings) }

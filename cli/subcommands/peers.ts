@@ -64,10 +64,12 @@ function listPeers(settings: PeersSettings, io: ProcessIo): Promise<number> {
   const { wait, count } = settings
   const timeoutMs = wait ?? (settings.scan ? SCAN_WAIT_MS : COUNT_WAIT_MS)
   const [group] = settings.group ?? []
+
   // A node can see the members of a group without joining it.
   return visit({ ...settings, group: [] }, io, async (visit) => {
     const { lyre, print, printJson, warn, printError } = visit
     await lyre.start({ signal: visit.signal })
+
     const all = () => (group === undefined ? lyre.peers() : lyre.peersInGroup(group))
     const matching = () => all().filter((peer) => isChosen(peer, settings))
     const poll = () => matching().length >= (count ?? 0) || undefined
@@ -76,12 +78,14 @@ function listPeers(settings: PeersSettings, io: ProcessIo): Promise<number> {
         ? await visit.gather((options) => lyre.synced({ ...options, group }), wait)
         : await visit.search({ timeoutMs, poll, group, isPatient: true })
     if (count !== undefined && !synced.isComplete) warn(describeMissing(synced))
+
     const peers = matching()
       .map((peer) => ({ ...peer, groups: sorted(peer.groups) }))
       .sort(comparePeers)
     printJson({ reply: 'peers', peers, ...completenessOf(synced) })
     if (peers.length > 0) print(tableOfPeers(peers))
     if (peers.length >= (count ?? 1)) return 0
+
     const called =
       settings.peer === undefined ? '' : ` called ${sanitize(settings.peer.join(' or '))}`
     printError(

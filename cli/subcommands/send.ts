@@ -72,6 +72,7 @@ async function send(
   const { peer: to, group: groups = [], count = 1 } = settings
   const flag = settings.to === undefined ? '--peer' : '--to'
   const [group] = groups
+
   if (to === undefined && group === undefined) {
     throw new UsageError(
       'name the recipient: --peer NAME for one peer, or --group GROUP for a group',
@@ -86,8 +87,10 @@ async function send(
   if (words.length === 0) {
     throw new UsageError('the message is missing; - reads it from standard input')
   }
+
   const isInput = words.length === 1 && words[0] === '-'
   const content = isInput ? await readInput(io) : words.join(' ')
+
   // Join no group, because a node can send to a group without being a member.
   const { name = defaultName() } = settings
   return visit({ ...settings, name, group: [] }, io, async (visit) => {
@@ -95,6 +98,7 @@ async function send(
     await lyre.start({ signal: visit.signal })
     const { peers, ...synced } = await recipients(visit, settings)
     if (peers.length < count) return 1
+
     // List the members and send in the same tick, so that no peer can leave in between.
     const members = group === undefined ? peers : lyre.peersInGroup(group)
     const sent = deliver(lyre, { to, group, peers, content })
@@ -105,11 +109,13 @@ async function send(
     )
     printJson({ ...sent, confirmed, lost, ...(group !== undefined && completenessOf(synced)) })
     if (!synced.isComplete && synced.missing.length === 0) warn(describeMissing(synced))
+
     const names = peers.map(({ name, uuid }) => sanitize(name) || uuid).join(', ')
     if (sent.count < peers.length || lost > 0 || missing) {
       printError(`${confirmed} of ${peers.length} recipients confirmed the message: ${names}`)
       return leftOut(visit, synced, 1)
     }
+
     const open = sent.count - confirmed
     if (open === 0) print(`${names} ${peers.length === 1 ? 'has' : 'have'} read it`)
     else print(`sent to ${names}; ${open} of ${sent.count} do not confirm messages`)
@@ -142,6 +148,7 @@ async function recipients(
     )
     return { peers, isComplete: true, missing: [] }
   }
+
   const [groupName = ''] = group
   // With --count 1, any member counts. A larger --count means that specific nodes are expected, so visitors are excluded.
   const fitting = () =>
@@ -153,6 +160,7 @@ async function recipients(
     group: groupName,
     isPatient: true,
   })
+
   if (found === undefined) {
     if (!synced.isComplete) warn(describeMissing(synced))
     printError(
@@ -161,6 +169,7 @@ async function recipients(
     )
     return { peers: [], ...synced }
   }
+
   // A slow but connected member is not missing: it gets the message, and its confirmation decides the result.
   const members = new Set(lyre.peersInGroup(groupName).map(({ uuid }) => uuid))
   const missing = synced.missing.filter(({ uuid }) => !members.has(uuid))

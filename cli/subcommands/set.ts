@@ -63,6 +63,7 @@ function setValue(
   // Join no group, because a node can publish a value to a group without being a member.
   return visit({ ...settings, name, group: [], options: { want: [] } }, io, async (visit) => {
     const { lyre, signal, print, printJson, warn } = visit
+
     const warned = new Set<string>()
     const set = (line: string) => {
       const { value, warning } = parseData(line, lyre.limits.jsonBytesMax)
@@ -75,9 +76,11 @@ function setValue(
       print(`${sanitize(key)}  ${showValue(value)}`)
       printJson({ reply: 'set', key, value })
     }
+
     // For standard input, first set the key to undefined, so that an invalid key or flag fails before any line is read.
     if (argument === '-') lyre.set(key, undefined, { group, keepMs })
     else set(argument)
+
     const events = lyre.events({ signal })
     await lyre.start({ signal })
     if (argument === '-') await readValues(io, visit, set)
@@ -94,6 +97,7 @@ async function readValues(
 ): Promise<void> {
   const leave = () => input.destroy()
   signal.addEventListener('abort', leave)
+
   try {
     for await (const lines of readLines(input, LINE_BYTES_MAX)) {
       for (const line of lines) {
@@ -111,5 +115,6 @@ async function readValues(
   } catch (error) {
     if (!signal.aborted) throw error
   }
+
   signal.removeEventListener('abort', leave)
 }

@@ -71,6 +71,7 @@ function watch(settings: WatchSettings, io: ProcessIo): Promise<number> {
     lonelyAfterMs: ALONE_MS,
     ...(settings.trace && { trace: (record: Trace) => trace?.(record) }),
   }
+
   return visit(
     { ...settings, options, isObserver: isAll },
     io,
@@ -80,10 +81,12 @@ function watch(settings: WatchSettings, io: ProcessIo): Promise<number> {
         print(lines.trace(record))
         printJson({ event: 'trace', time: Date.now(), ...record })
       }
+
       // The first call of values() makes the events include live values.
       lyre.values()
       const events = lyre.events({ signal })
       await lyre.start({ signal })
+
       const { uuid, name, endpoint, headers } = lyre
       printJson({ event: 'start', time: Date.now(), uuid, name, endpoint, headers })
       // With IPv6 an interface has several addresses.
@@ -93,6 +96,7 @@ function watch(settings: WatchSettings, io: ProcessIo): Promise<number> {
           `watching as ${sanitize(name)} at ${endpoint}, on ${sorted([...names]).join(', ') || 'no interface yet'}`,
         ),
       )
+
       for await (const event of events) {
         if (isAll && event.type === 'join') tryJoin(lyre, event.group)
         if ('peer' in event && !isChosen(event.peer, settings)) continue
@@ -100,6 +104,7 @@ function watch(settings: WatchSettings, io: ProcessIo): Promise<number> {
         if (settings.json) printJson(eventToJson(event, Date.now()))
         await output.ready()
       }
+
       await lyre.stop()
       print(lines.event({ type: 'stop' }))
       printJson(eventToJson({ type: 'stop' }, Date.now()))

@@ -75,6 +75,7 @@ export function declare(subcommand: Subcommand): void {
       '--in-the-clear',
       'let other machines open the dashboard of a sealed network without HTTPS',
     )
+
   withJsonLimit(subcommand, 'the arguments or the result of a call')
   withNetwork(
     withJson(withGroups(withName(subcommand, 'public name (default web@host)'))),
@@ -106,12 +107,15 @@ function web(settings: WebSettings, io: ProcessIo): Promise<number> {
     frameOrigin: frameOrigins,
   } = settings
   const { app, token, peersMax, readOnly, inTheClear, cert, certKey } = settings
+
   const host = listen?.host ?? (lan && '0.0.0.0')
   const own = { ...settings, name, options: limitsOf(settings), isObserver: group === undefined }
+
   return visit(own, io, async ({ lyre, signal, output, print, printJson }) => {
     const place = { host, port: listen?.port, aliases, token, inTheClear, cert, certKey }
     const page = { app, frameOrigins, peersMax, readOnly, room: group?.[0] }
     const server = await serveWeb(lyre, { ...place, ...page })
+
     try {
       if (group === undefined)
         lyre.on('join', (event) => joinOrEvict(lyre, event.peer, event.group))
@@ -119,6 +123,7 @@ function web(settings: WebSettings, io: ProcessIo): Promise<number> {
         if (warning.afterGoodbye || OWN_WARNINGS.includes(warning.code)) return
         print(warningLines(warning).join('\n'))
       })
+
       await lyre.start({ signal })
       if (settings.linkFile === undefined) {
         printJson({ event: 'web', time: Date.now(), url: server.url, joinUrl: server.joinUrl })
@@ -128,6 +133,7 @@ function web(settings: WebSettings, io: ProcessIo): Promise<number> {
         await saveFile(disk, settings.linkFile, `${server.url}\n`, { mode: 0o600 })
         print(`the link of the dashboard is in ${settings.linkFile}`)
       }
+
       if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
       return 0
     } finally {

@@ -113,10 +113,12 @@ export class Editor {
     }
     if (this.#paste !== undefined) return this.#handlePaste(this.#paste, text, key)
     if (this.#search !== undefined && this.#handleSearch(this.#search, text, key)) return undefined
+
     const typing = this.#typing
     this.#typing = false
     if (key.meta) return this.#handleMeta(key.name ?? '')
     if (key.ctrl) return this.#handleControl(key.name ?? '')
+
     switch (key.name) {
       case 'return':
       case 'enter':
@@ -140,9 +142,11 @@ export class Editor {
       case 'down':
         return this.#recall(1)
     }
+
     if (key.sequence === '\x1f') return this.#revert()
     if (text === undefined || /\p{Cc}/u.test(text)) return undefined
     if (this.#text.length + text.length > TEXT_LENGTH_MAX) return { type: 'full', count: 1 }
+
     if (!typing || text === ' ') this.#remember()
     this.#put(this.#cursor, this.#cursor, text)
     this.#typing = true
@@ -190,6 +194,7 @@ export class Editor {
         return this.#recall(-1)
       case 'n':
         return this.#recall(1)
+
       case 'h':
         return this.#replace(this.#before(), this.#cursor)
       case 'w':
@@ -200,6 +205,7 @@ export class Editor {
         return this.#kill(this.#cursor, this.#text.length)
       case 'y':
         return this.#insert(this.#killed)
+
       case 'd':
         if (this.#text === '') return { type: 'end' }
         return this.#replace(this.#cursor, this.#after())
@@ -208,11 +214,13 @@ export class Editor {
         this.#reset()
         return { type: 'cancel', cleared }
       }
+
       case 'r':
         this.#savedInput = { text: this.#text, cursor: this.#cursor }
         this.#historyIndex = this.#history.length
         this.#search = new HistorySearch(this.#history)
         return undefined
+
       case 'l':
         return { type: 'redraw' }
       case 'z':

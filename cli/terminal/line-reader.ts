@@ -58,11 +58,13 @@ export async function* readByteLines(
 ): AsyncGenerator<(Uint8Array | BadBytes)[], void> {
   let kept = new GrowingBytes()
   let bytes = 0
+
   const take = (part: Uint8Array) => {
     bytes += part.length
     // Keep only the beginning of a line that is too long.
     if (bytes <= lineBytesMax || kept.length < BEGINNING_BYTES_MAX) kept.add(part)
   }
+
   const finish = () => {
     const line = withoutBom(kept.bytes)
     const isLong = bytes > lineBytesMax
@@ -72,6 +74,7 @@ export async function* readByteLines(
       return { message: `this line is too long: the limit is ${lineBytesMax} bytes`, bytes: line }
     return isUtf8(line) ? line : { message: 'this line is not UTF-8', bytes: line }
   }
+
   let isReturned = false
   for await (const chunk of decodeStream(input, name)) {
     if (chunk.length === 0) continue
@@ -79,6 +82,7 @@ export async function* readByteLines(
     // Skip the LF of a CRLF that is split across two chunks.
     let start = isReturned && chunk[0] === LINE_FEED ? 1 : 0
     let [feed, carriageReturn] = [-1, -1]
+
     for (;;) {
       // Search for the next LF or CR only after passing the previous match, so that no byte is scanned twice.
       if (feed < start) feed = find(chunk, LINE_FEED, start)
@@ -89,10 +93,12 @@ export async function* readByteLines(
       lines.push(finish())
       start = end === carriageReturn && feed === end + 1 ? end + 2 : end + 1
     }
+
     isReturned = chunk.at(-1) === CARRIAGE_RETURN
     take(chunk.subarray(start))
     if (lines.length > 0) yield lines
   }
+
   if (bytes > 0) yield [finish()]
 }
 

@@ -76,6 +76,7 @@ async function* decodeFrom(
       if (next.done) break
       beginning = beginning.length === 0 ? next.value : Buffer.concat([beginning, next.value])
     }
+
     const all = resume(beginning, chunks)
     if (isPacked && isGzip(beginning)) {
       // The callback can ignore errors, because pipeline() also passes them to the reader of `unpacked`.
@@ -83,6 +84,7 @@ async function* decodeFrom(
       yield* decodeFrom(unpacked, name, false)
       return
     }
+
     const encoding = encodingOf(beginning, name)
     const decoder = decoderOf(encoding)
     for await (const chunk of all) {

@@ -94,16 +94,19 @@ export function wrapLine(
   if (line.length <= columns && ASCII.test(line)) return line
   const starts = rowStarts(withoutStyles(line), { columns, indent })
   if (starts.length === 0) return line
+
   const margin = `\n${' '.repeat(indent)}`
   let wrapped = ''
   let position = 0
   let next = 0
+
   for (const [index, part] of line.split(STYLE).entries()) {
     // split() alternates between text and style sequences.
     if (index % 2 === 1) {
       wrapped += part
       continue
     }
+
     let taken = 0
     for (let start = starts[next]; start !== undefined && start < position + part.length; ) {
       wrapped += part.slice(taken, start - position).trimEnd() + margin
@@ -113,6 +116,7 @@ export function wrapLine(
     wrapped += part.slice(taken)
     position += part.length
   }
+
   return wrapped
 }
 

@@ -28,12 +28,14 @@ export function toPlainData(data: unknown, placeBytes: PlaceBytes): unknown {
   const path: (string | number)[] = []
   const refuse = (what: string): TypeError =>
     new TypeError(`${what}${placeOf(path)} is no JSON data`)
+
   const copyAt = (key: string | number, given: unknown): unknown => {
     enter(path, key)
     const copied = copy(given, typeof key === 'string')
     path.pop()
     return copied
   }
+
   const copy = (given: unknown, isField: boolean): unknown => {
     const value = isObject(given) && !isPlainBytes(given) ? applyToJson(given, path) : given
     if (typeof value === 'number' && !Number.isFinite(value)) throw refuse(String(value))
@@ -42,6 +44,7 @@ export function toPlainData(data: unknown, placeBytes: PlaceBytes): unknown {
       if (isField) return undefined
       throw refuse(`a ${typeof value}`)
     }
+
     if (!isObject(value)) return value
     if (Array.isArray(value)) return mapItems(value, copyAt)
     if (isBytes(value)) return placeBytes(value, path)
@@ -50,6 +53,7 @@ export function toPlainData(data: unknown, placeBytes: PlaceBytes): unknown {
     if (isLostInJson(value)) throw refuse(nameOf(value))
     return mapFields(value, copyAt)
   }
+
   return copy(data, false)
 }
 

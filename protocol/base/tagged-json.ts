@@ -108,12 +108,14 @@ class Encoder {
     if (EXTENSIBLE.has(tag) && isOfSubclass(value)) {
       throw this.#refuse(nameOf(value), `convert it to a plain ${tag}, or add toJSON()`)
     }
+
     if (tag === 'Date') return this.#beyond('a Date', tag, value.valueOf())
     if (tag === 'ArrayBuffer') {
       const bytes = new Uint8Array(value as ArrayBuffer)
       return this.#beyond(nameOf(value), tag, this.#placeBytes(bytes))
     }
     if (tag === 'Uint8Array' || VIEWS.has(tag)) return this.#encodeView(value as Uint8Array, tag)
+
     if (!['Object', 'Array', 'Map', 'Set'].includes(tag) && !isError(value)) {
       throw this.#refuse(nameOf(value), 'convert it to a text or to plain data')
     }
@@ -123,6 +125,7 @@ class Encoder {
       this.#countSlow(tag, items)
       return this.#beyond(`a ${tag}`, tag, mapItems(items, this.#encodeAt))
     }
+
     if (isError(value)) {
       this.#countSlow('Error', value)
       const { cause, errors } = value as Partial<AggregateError>
@@ -130,6 +133,7 @@ class Encoder {
       const fields = { ...Object.fromEntries(hidden), ...fieldsOfError(value) }
       return this.#beyond('an Error', 'Error', mapFields(fields, this.#encodeAt, escapeKey))
     }
+
     if (!hasMembers(value)) return mapFields(value, this.#encodeAt, escapeKey)
     const remedy =
       'its methods would be missing, so pass its fields with { ...it }, or add toJSON()'
@@ -221,6 +225,7 @@ function revive(tag: string, content: unknown, takeBytes: (place: unknown) => Ui
       ? Buffer.from(buffer, byteOffset, length)
       : new Uint8Array(buffer, byteOffset, length)
   }
+
   if (tag === 'undefined') return undefined
   if (tag === 'number' && typeof content === 'string') return Number(content)
   if (tag === 'bigint' && typeof content === 'string' && INTEGER.test(content)) {
@@ -230,6 +235,7 @@ function revive(tag: string, content: unknown, takeBytes: (place: unknown) => Ui
     // biome-ignore lint/style/noRestrictedGlobals: this reads no clock.
     return new Date(content ?? Number.NaN)
   }
+
   if (tag === 'Map' && Array.isArray(content)) return new Map(content)
   if (tag === 'Set' && Array.isArray(content)) return new Set(content)
   if (tag === 'Error' && isObject(content)) return reviveError(content)

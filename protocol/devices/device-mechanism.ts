@@ -152,12 +152,14 @@ export class DeviceMechanism implements Mechanism {
       if (uuid === undefined || !isDeviceUuid(uuid)) return
       throw new WireError('device.md 4.4', 'the peer uses the uuid of a device without its proof')
     }
+
     const fields = proof.subarray(0, Math.max(0, proof.length - SIGNATURE_BYTES))
     const reader = new Reader(fields, RULE)
     const [network, key] = [toHex(reader.bytes(ID_BYTES)), reader.bytes(ID_BYTES)]
     const [salt, number] = [reader.bytes(SALT_BYTES), reader.u8()]
     const [boot, hash] = [toHex(reader.bytes(BOOT_BYTES)), toHex(reader.bytes(ID_BYTES))]
     const [id, via, isInDoubt] = [toHex(key), VIAS[number - 1], reader.u8() !== 0]
+
     const signed = this.#signedOf(side === 'client' ? 'server' : 'client', fields)
     const isSigned = prover.notary
       .of(network)
@@ -168,6 +170,7 @@ export class DeviceMechanism implements Mechanism {
     if (isContact && uuid !== uuidOfDevice(prover.prove, key, salt, via)) {
       throw new WireError('device.md 4.4', 'the uuid of the peer does not belong to its device')
     }
+
     this.#hasTheirProof = true
     if (network !== prover.notary.network) return
     this.#claim = { id, via, boot, toldHash: this.#hash, isInDoubt }

@@ -64,6 +64,7 @@ export class Standing {
     const roles = new Map<string, Entry<RoleRules>[]>()
     const stolen = new Set<string>()
     let isEnforced = base?.isEnforced ?? true
+
     for (const entry of entries) {
       const { content } = entry
       if (content.type === 'grant') add(grants, content.device, entry as Entry<Grant>)
@@ -75,6 +76,7 @@ export class Standing {
       }
     }
     this.isEnforced = isEnforced
+
     for (const [id, all] of grants) {
       const granted = grantedOf(id, owners.has(id), headsOf(all))
       const { invitation, name } = granted
@@ -84,6 +86,7 @@ export class Standing {
         this.formers.set(id, { id, name, nodes: granted.nodes, isReplaced: !stolen.has(id) })
       } else this.devices.set(id, granted)
     }
+
     for (const [name, all] of roles) this.roles.set(name, roleOf(headsOf(all)))
   }
 

@@ -82,12 +82,14 @@ const TYPES = ['base', 'grant', 'role', 'revoke', 'enforce'] as const
 export function signEntry(notary: Notary, pair: SigningPair, content: Statement): Uint8Array {
   const writer = new Writer().bytes(pair.publicKey)
   writer.u8(TYPES.indexOf(content.type as (typeof TYPES)[number]) + 1)
+
   const list = <Item>(items: readonly Item[], write: (item: Item) => unknown): void => {
     writer.u16(items.length)
     for (const item of items) write(item)
   }
   const id = (hex: string): Writer => writer.bytes(fromHex(hex))
   const text = (word: string): Writer => writer.text1(word)
+
   if (content.type === 'base') {
     writer.u32(content.generation).u8(Number(content.isEnforced))
     list(content.owners, id)
@@ -104,6 +106,7 @@ export function signEntry(notary: Notary, pair: SigningPair, content: Statement)
   } else if (content.type === 'revoke') {
     id(content.device).text1(content.name)
   }
+
   const signed = writer.finish()
   return concatenate([signed, notary.sign(pair, LABEL, signed)])
 }
@@ -178,22 +181,26 @@ function signedPartOf(bytes: Uint8Array): Uint8Array {
 function readStatement(reader: Reader): Statement {
   const list = <Item>(read: (from: Reader) => Item): Item[] =>
     Array.from({ length: reader.u16() }, () => read(reader))
+
   const type = TYPES[reader.u8() - 1]
   switch (type) {
     case 'base': {
       const [generation, isEnforced] = [reader.u32(), reader.u8() !== 0]
       return { type, generation, isEnforced, owners: list(readKey), kept: list(readId) }
     }
+
     case 'grant': {
       const [device, name, invitation] = [readKey(reader), readName(reader), reader.text1()]
       const [roles, nodes] = [list(readName), list(readName)]
       return { type, device, name, invitation, roles, nodes, replaces: list(readId) }
     }
+
     case 'role': {
       const name = readName(reader)
       const rules = list(() => ({ right: reader.text1(), pattern: reader.text1() }))
       return { type, name, rules, replaces: list(readId) }
     }
+
     case 'revoke':
       return { type, device: readId(reader), name: readName(reader) }
     case 'enforce':

@@ -12,6 +12,7 @@ export function mergesOf({ entries, standing }: DeviceList): (Grant | RoleRules)
     [...entries.values()].filter((entry): entry is Change => isAbout(entry.content))
   const contentsOf = <Content>(ids: readonly string[]): Content[] =>
     ids.map((id) => entries.get(id)?.content as Content)
+
   const merges: (Grant | RoleRules)[] = []
   for (const [name, { heads, isContested }] of standing.roles) {
     if (!isContested) continue
@@ -24,6 +25,7 @@ export function mergesOf({ entries, standing }: DeviceList): (Grant | RoleRules)
     const rules = [...unique].flatMap(([item, rule]) => (history.holds(item) ? rule : []))
     merges.push({ type: 'role', name, rules, replaces: heads })
   }
+
   for (const { id, heads, isContested, invitation, ...present } of standing.devices.values()) {
     if (!isContested) continue
     const history = new History(
@@ -33,6 +35,7 @@ export function mergesOf({ entries, standing }: DeviceList): (Grant | RoleRules)
     const grants = contentsOf<Grant>(heads)
     const keep = (kind: string, items: readonly string[]): string[] =>
       [...new Set(items)].filter((item) => history.holds(`${kind} ${item}`))
+
     const [name = present.name] = keep(
       'name',
       grants.map((one) => one.name),
@@ -47,6 +50,7 @@ export function mergesOf({ entries, standing }: DeviceList): (Grant | RoleRules)
     )
     merges.push({ type: 'grant', device: id, name, roles, nodes, invitation, replaces: heads })
   }
+
   return merges
 }
 

@@ -266,6 +266,7 @@ export class GossipTable {
       }
       return
     }
+
     const link: GossipLink = {
       ...contact,
       connection,
@@ -405,6 +406,7 @@ export class GossipTable {
   #applyEntry(link: GossipLink, entry: ReceivedEntry, now: number): GossipKind | undefined {
     const { uuid, value } = entry
     if (link.goodbyes && entry.ttlMs === GOODBYE_TTL) return this.#applyGoodbye(link, entry, now)
+
     if (uuid === this.#options.uuid) {
       if (this.#isOwn(value)) return 'known'
       // Our correction has to outlast the false entry's lease, or others would keep believing the false entry.
@@ -415,6 +417,7 @@ export class GossipTable {
       if (this.#mayCorrect(link, now)) this.#sendOwn(link, leaseMs)
       return 'impostor'
     }
+
     const leaseMs = link.leases ? Math.min(entry.ttlMs, LEASE_MAX_MS) : 0
     const known = this.#tuples.get(uuid)
     if (known?.value === value) {
@@ -428,6 +431,7 @@ export class GossipTable {
       this.#prolong(known, { link, leaseMs, now })
       return 'known'
     }
+
     // The value whose lease ends later wins. An entry without a lease replaces only another one without a lease (gossip.md 4.5).
     if (known?.state === 'leased' && known.until >= now + leaseMs) {
       if (!link.leases && this.#mayCorrect(link, now)) this.#sendEntry(link, known, now)
@@ -487,6 +491,7 @@ export class GossipTable {
     const there = reachable(endpoint, link.address)
     const isReachable = publicEndpoint(there) === endpoint
     const isLeased = leaseMs > 0
+
     const tuple: Tuple = {
       uuid,
       key,
@@ -500,6 +505,7 @@ export class GossipTable {
       goneAt: NEVER,
       hasLeft: false,
     }
+
     const isRemembered = this.#takeSlot(uuid, link.address)
     // Forward an entry only if it is stored. Otherwise it would look new each time, and circulate for ever.
     if (isRemembered) {
@@ -507,6 +513,7 @@ export class GossipTable {
       this.#forward(tuple, { now, toAll: true, except: link })
     }
     this.#announce(tuple, true)
+
     if (!isRemembered) return 'full'
     if (!isOurs) return 'secure'
     return isReachable ? 'told' : 'unreachable'

@@ -493,6 +493,7 @@ export class MdnsTable {
       const isPointer = record.type === 'PTR' && isName(record.name, MDNS_SERVICE)
       const name = isPointer ? record.target : record.name
       if (!isInstance(name)) continue
+
       const key = name.toLowerCase()
       const about = received.get(key) ?? {
         name,
@@ -505,6 +506,7 @@ export class MdnsTable {
       else if (record.type === 'SRV') about.srv = record
       else if (record.type === 'TXT') about.txt = record
     }
+
     for (const [key, about] of received) {
       const { name, pointer, srv, txt } = about
       if (isName(name, this.#responder.records.srv.name)) this.#handleOwn(srv, now)
@@ -513,6 +515,7 @@ export class MdnsTable {
         this.#learn(key, { about, from, records }, now)
       }
     }
+
     const pulseName = pulseNameOf(this.#node.network)
     for (const record of records) {
       if (record.type === 'PTR' && isName(record.name, pulseName))
@@ -588,13 +591,16 @@ export class MdnsTable {
       this.#heard.own++
       return
     }
+
     const instance = this.#instances.get(key) ?? this.#create(key, { name: about.name, from, now })
     const wasComplete = isComplete(instance)
     const { address, isLost } = instance
+
     if (pointer !== undefined) {
       instance.pointerAt = now
       instance.pointerUntil = now + lifeOf(pointer)
     }
+
     if (srv !== undefined) {
       // A node that moved sends all records again, so records from its former address are dropped.
       if (instance.source !== from) instance.text = undefined
@@ -607,10 +613,12 @@ export class MdnsTable {
       instance.expiresAt = now + lifeOf(srv)
       instance.isLost = false
     }
+
     if (instance.source === from) {
       if (text !== undefined) instance.text = text
       instance.address = this.#chooseAddress(instance, records)
     }
+
     if (!wasComplete || isLost || instance.address !== address) instance.foundAt = now
     this.#conclude(instance, { isNews: srv !== undefined || !wasComplete, now })
   }
@@ -662,6 +670,7 @@ export class MdnsTable {
     { name, from, now }: { readonly name: string; readonly from: string; readonly now: number },
   ): Instance {
     if (this.#instances.size === INSTANCES_MAX) this.#evictOne()
+
     const instance: Instance = {
       name,
       source: from,
@@ -679,6 +688,7 @@ export class MdnsTable {
       isLost: false,
       isReported: false,
     }
+
     this.#instances.set(key, instance)
     return instance
   }

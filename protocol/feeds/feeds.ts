@@ -160,15 +160,18 @@ export function encodeFeedMessage(message: FeedMessage): Uint8Array {
       )
       writeNumber(writer, message.partBytesMax)
       break
+
     case 'have':
       writeList(writer, message.logs, writeLog)
       writeList(writer, message.removed, writeName)
       break
+
     case 'want':
       writeName(writer.u8(Number(message.isKeeper)), message.log)
       for (const number of [message.id, message.from, message.credit]) writeNumber(writer, number)
       if (message.held) writeRanges(writer, message.held)
       break
+
     case 'batch':
       writeNumber(writer, message.id)
       writeNumber(writer, message.heldMs)
@@ -178,21 +181,25 @@ export function encodeFeedMessage(message: FeedMessage): Uint8Array {
       writeBatches(writer, message.batches)
       writeWriters(writer, message.batches)
       break
+
     case 'done':
       writeAck(writer.u8(Number(message.isRelayed)), message.ack)
       writeAckTails(writer, [message.ack])
       if (message.audience)
         writeList(writer, message.audience, (_, it) => writer.bytes(uuidToBytes(it)))
       break
+
     case 'query':
       writeName(writer.text1(message.name), message.origin)
       break
+
     case 'handled':
       writeName(writer.text1(message.name), message.origin)
       writer.u8(Number(message.isWriter))
       writeList(writer, message.keepers, (_, keeper) => writer.text1(keeper))
       writeBranchPositions(writer, message.branchPositions)
   }
+
   return writer.finish()
 }
 
@@ -215,21 +222,25 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
         ...(roles & 8 ? { answersQueries: true } : undefined),
       }
     }
+
     case 'have': {
       const logs = readList(reader, HAVE_LOGS_MAX, readLog)
       return { type, logs, removed: readList(reader, HAVE_LOGS_MAX, readName) }
     }
+
     case 'want': {
       const [isKeeper, log] = [reader.u8() > 0, readName(reader)]
       const [id, from, credit] = [readNumber(reader), readNumber(reader), readNumber(reader)]
       const want = { type, isKeeper, log, id, from, credit }
       return reader.left > 0 ? { ...want, held: readRanges(reader) } : want
     }
+
     case 'batch': {
       const [id, heldMs] = [readNumber(reader), readNumber(reader)]
       const [epochRange] = readEpochRanges(reader, 0)
       return { type, id, heldMs, epochRange, batches: readWriters(reader, readBatches(reader)) }
     }
+
     case 'done': {
       const isRelayed = reader.u8() > 0
       const [ack] = readAckTails(reader, [readAck(reader)]) as [Ack]
@@ -238,8 +249,10 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
       const audience = reader.left > 0 ? readList(reader, AUDIENCE_MAX, readUuid) : []
       return audience.length > 0 ? { ...done, audience } : done
     }
+
     case 'query':
       return { type, name: readText(reader), origin: readName(reader) }
+
     case 'handled':
       return {
         type,
@@ -249,6 +262,7 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
         keepers: readList(reader, KEEPERS_MAX, readText),
         branchPositions: readBranchPositions(reader),
       }
+
     default:
       return undefined
   }
@@ -344,6 +358,7 @@ function readBatches(reader: Reader): Batch[] {
   const start = readNumber(reader)
   let first = start
   let before: Batch | undefined
+
   return readList(reader, BATCH_ENTRIES_MAX, () => {
     const flags = reader.u8()
     const { epoch, epochFirst, parent } =
@@ -352,6 +367,7 @@ function readBatches(reader: Reader): Batch[] {
     const age = { ms: readNumber(reader), isExact: (flags & IS_EXACT) > 0 }
     const countMax = Math.min(BATCH_ENTRIES_MAX - (first - start), NUMBER_MAX - first + 1)
     const entries = readList(reader, countMax, readEntry)
+
     const follows =
       before === undefined ||
       (epoch === before.epoch
@@ -360,6 +376,7 @@ function readBatches(reader: Reader): Batch[] {
     if (entries.length === 0 || !follows || parent === epoch) {
       throw new WireError(GRAMMAR, 'a batch that is empty, or does not follow the one before')
     }
+
     before = { epoch, epochFirst, parent, first, entries, writtenAt, age }
     first = epochRangeOf(before).last + 1
     return before

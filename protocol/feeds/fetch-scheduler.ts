@@ -289,11 +289,13 @@ export class Puller {
     let best: { source: Source; step: Step } | undefined
     for (const { remote } of sources) remote.compare(branchPositions)
     if (!this.#options.isKeeper) this.#watchMissing(origin, sources, now)
+
     for (const source of sources) {
       const { remote, request } = source
       this.#anchor(source)
       if (request !== undefined && request.kind !== 'follow') continue
       if (now < source.retryAt || waiting.some((delivery) => delivery.remote === remote)) continue
+
       const isPassing = this.#isPassing(origin) && remote.open.length > 0
       const step = remote.next(branchPositions, this.#isOrdered(origin, now) && !isPassing, now)
       if (step?.kind === 'fetch') {
@@ -303,8 +305,10 @@ export class Puller {
         }
       } else if (step !== undefined && step.from !== request?.from) this.#ask(source, step, now)
     }
+
     const isBusy = waiting.length > 0 || sources.some((source) => isAwaited(source, now))
     if (!isBusy) this.#proceed(origin, sources, best, now)
+
     const deadlines = sources.flatMap(({ remote, request, retryAt }) => [
       ...remote.deadlines,
       retryAt,

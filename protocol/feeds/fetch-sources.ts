@@ -70,10 +70,12 @@ export class Sources {
     const { epochRanges, ranges, deleted, lost } = log
     const weight = LOG_WEIGHT + epochRanges.length + ranges.length + deleted.length + lost.length
     const more = weight - (known?.weight ?? 0)
+
     // A peer's only log is always accepted, so that others cannot crowd out a writer.
     const isOnly = holder.weight === (known?.weight ?? 0)
     const fits = holder.weight + more <= HOLDER_WEIGHT_MAX && this.#weight + more <= WEIGHT_MAX
     if (!(fits || isOnly) || (known && known.remote.log.origin !== log.origin)) return false
+
     known?.remote.handleHave(log, now)
     const source = known ?? {
       peer,
@@ -85,6 +87,7 @@ export class Sources {
       wasLate: false,
       anchoredTip: 0,
     }
+
     source.weight = weight
     holder.weight += more
     this.#weight += more

@@ -118,11 +118,13 @@ export class Position {
       ranges: [],
       passed: [],
     }
+
     if (tipOf(branchPosition.epochRanges) < epochRange.last)
       branchPosition.epochRanges = thin(withEpochRanges(branchPosition.epochRanges, [epochRange]))
     const others = branchPositions.filter((other) => other !== branchPosition)
     if (others.length > 0) inherit(branchPosition, others, epochRanges, epochRange.last)
     this.#put(origin, [...others, branchPosition])
+
     return (range, isPassed) => {
       if (isPassed)
         branchPosition.passed = unite([

@@ -447,6 +447,7 @@ export function decodeFilesMessage([head, content, ...others]: Frames): FilesMes
   if (others.length > 0 || hasContent !== (content !== undefined)) {
     throw new WireError(rule, `a message of the kind ${type} has a wrong number of frames`)
   }
+
   const id = bytesToId(reader.bytes(HASH_BYTES))
   let message: FilesMessage
   if (type === 'ask') message = { type, id }
@@ -460,6 +461,7 @@ export function decodeFilesMessage([head, content, ...others]: Frames): FilesMes
       message = { type, id, piece, ...place, content: content as Uint8Array }
     }
   }
+
   reader.end()
   if (type === 'part' && (content?.length === 0 || (content?.length ?? 0) > PART_BYTES)) {
     throw new WireError(rule, `a part has 1 to ${PART_BYTES} bytes`)

@@ -59,6 +59,7 @@ export function readStatus(value: unknown): FleetStatus | undefined {
     Object(value)
   const known = STATES.find((one) => one === state)
   if (known === undefined || !isId(id)) return undefined
+
   const status = {
     state: known,
     id,
@@ -66,12 +67,14 @@ export function readStatus(value: unknown): FleetStatus | undefined {
     ...(typeof place === 'number' && { place }),
   }
   if (known !== 'failed') return status
+
   const all = Array.isArray(entries) ? entries.filter(isEntry) : []
   const named = all.slice(0, ENTRIES_MAX).map((entry) => ({
     name: shorten(entry.name, ENTRY_LENGTH_MAX),
     reason: shorten(entry.reason, ENTRY_LENGTH_MAX),
   }))
   const unnamed = Number.isSafeInteger(more) ? Math.max(0, Number(more)) : 0
+
   return {
     ...status,
     isFinal: isFinal === true,

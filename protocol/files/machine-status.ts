@@ -125,8 +125,10 @@ export function readMachine(value: unknown): MachineValue | undefined {
     obeys,
     keptFiles,
   }: Record<string, unknown> = Object(value)
+
   if (typeof series !== 'string' || !SERIES.test(series) || typeof name !== 'string')
     return undefined
+
   return {
     series,
     name,

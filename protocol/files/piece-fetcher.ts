@@ -169,11 +169,13 @@ export class PieceFetcher {
     if (size > this.#pieces.bytesOf(piece)) return
     const bytes = request.bytes ?? this.#allocate(size)
     if (offset + content.length > bytes.length) return
+
     holder.heardAt = now
     bytes.set(content, offset)
     request.bytes = bytes
     request.received += content.length
     if (request.received < bytes.length) return
+
     if (isEqual(this.#hash(bytes), this.#pieces.hashOf(piece))) {
       holder.failureCount = 0
       holder.pieceMs = now - request.at
@@ -186,6 +188,7 @@ export class PieceFetcher {
       this.#release(holder, piece)
       this.#backOff(holder, now)
     }
+
     this.#fill(now)
   }
 
@@ -258,14 +261,17 @@ export class PieceFetcher {
         this.#effects.push({ type: 'ask', uuid: holder.uuid })
         continue
       }
+
       const size = this.#pieces.bytesOf(piece)
       if (this.#openBytes > 0 && this.#openBytes + size > openBytesMax) return
       if (this.#openCount === OPEN_MAX) return
       this.#request(holder, piece, now)
     }
+
     const slowest = this.#slowest()
     if (slowest === undefined || slowest.lateAt > now) return
     const { holder, other, piece, request } = slowest
+
     // Record the previous holder as slow, or it would take the piece back.
     other.pieceMs = Math.max(other.pieceMs, now - request.at)
     this.#release(other, piece)

@@ -39,6 +39,7 @@ function follow(
   const ahead: string[] = []
   let place = name
   let hops = 0
+
   for (let steps = 0; steps + ahead.length <= STEPS_MAX; steps++) {
     const target = targets.get(place)
     if (target !== undefined) {
@@ -48,6 +49,7 @@ function follow(
       place = parentOf(place)
     }
     if (place === '') return OUTSIDE
+
     const next = ahead.pop()
     if (next === undefined) return undefined
     if (next === '..') {
@@ -56,5 +58,6 @@ function follow(
       place = parentOf(place)
     } else if (next !== '' && next !== '.') place = `${place}/${next}`
   }
+
   return ENDLESS
 }

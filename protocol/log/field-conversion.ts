@@ -99,6 +99,7 @@ function tagOf(value: unknown): string {
 function contentsOf(value: object): Contents | string {
   if (isError(value)) return contentsOfError(value)
   if (Array.isArray(value)) return listOf(value, value.length)
+
   switch (tagOf(value)) {
     case 'Map':
       return contentsOfMap(value as Map<unknown, unknown>)
@@ -117,12 +118,14 @@ function contentsOf(value: object): Contents | string {
     case 'Boolean':
       return String(value)
   }
+
   if (ArrayBuffer.isView(value)) return listOf(value, (value as Float64Array).length)
   const keys = Object.keys(value)
   const { name = 'Object' } = Object.getPrototypeOf(value)?.constructor ?? {}
   if (keys.length > 0 || name === 'Object') {
     return objectOf(entriesOf(value, keys), keys.length, `[${name} ${ELLIPSIS}]`)
   }
+
   // An instance without public fields, such as a RegExp, may describe itself.
   const text = String(value)
   return text.startsWith('[object ') ? `[${name}]` : text

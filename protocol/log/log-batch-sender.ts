@@ -202,19 +202,23 @@ export class LogCourier {
       this.#readers.delete(key)
       return
     }
+
     const reader = this.#readers.get(key) ?? this.#admit(key, uuid, subscription)
     if (reader === undefined) return
+
     reader.subscription = subscription
     reader.bootMs = subscription.timeMs - at
     reader.doneCount = -1
     this.#bootMs = reader.bootMs
     if (subscription.keeps) this.#keptLevel = subscription.level
+
     const sent = reader.window.confirm(subscription.confirmed, now)
     if (sent !== undefined) {
       reader.positions = sent.positions
       // If the list is too long, drop a batch from the middle. That is safe, because later read positions include earlier ones.
       if (reader.unsaved.push(sent) > UNSAVED_MAX) reader.unsaved.splice(UNSAVED_MAX / 2, 1)
     }
+
     for (const [levelBuffer, sequence] of reader.positions)
       levelBuffer.seen = Math.max(levelBuffer.seen, sequence)
     if (!subscription.keeps) reader.unsaved = []
@@ -269,6 +273,7 @@ export class LogCourier {
     const messages: PeerMessage[] = []
     const run = this.#own
     this.#flushedCount = run.count
+
     for (const reader of this.#readers.values()) {
       const options = this.#packOptionsOf(reader, run, instant)
       const firsts = chooseLatest(
@@ -283,6 +288,7 @@ export class LogCourier {
         messages.push(messageOf({ ...reader, number: 0 }, run, packed, instant))
         positions = packed.positions
       }
+
       if (!isReading(reader, instant.now)) continue
       for (const [level, levelBuffer] of run.levelBuffers) {
         const hasGap =
@@ -293,6 +299,7 @@ export class LogCourier {
         if (reader.subscription.keeps) levelBuffer.given = levelBuffer.last
       }
     }
+
     return messages
   }
 
@@ -378,17 +385,20 @@ export class LogCourier {
     const { now } = instant
     const { entries, positions, isFull, isRushed = false } = packed
     const isOwn = run === this.#own
+
     const unaskedBytes = reader.unaskedBytes + BATCH_HEAD_BYTES + packed.bytes
     const isDue = now >= reader.askedAt + ASK_MS || unaskedBytes >= STEP_BYTES / 2
     const asks = isDue || !reader.hasMet || this.#isStopping || entries.some(isSevere)
     const number = (reader.number % 0xffff_ffff) + 1
     const outgoing = messageOf({ ...reader, number: asks ? number : 0 }, run, packed, instant)
+
     const bytes = outgoing.message.length
     reader.window.add({ number, positions, bytes, at: now, isRushed })
     reader.unaskedBytes = asks ? 0 : reader.unaskedBytes + bytes
     if (asks) [reader.number, reader.askedAt] = [number, now]
     reader.hasMet ||= isOwn
     reader.pausedUntil = isFull || !isOwn ? -NEVER : now + PAUSE_MS
+
     for (const entry of entries) {
       if (entry.type === 'record') reader.sent++
       else reader.dropped += entry.count

@@ -181,6 +181,7 @@ export function chooseLatest(
   const levels = new Set(runs.flatMap(({ levelBuffers }) => [...levelBuffers.keys()]))
   let bytes = 0
   let count = 0
+
   for (const level of [...levels].sort((one, other) => one - other)) {
     let levelBuffers = runs.flatMap(({ levelBuffers }) => levelBuffers.get(level) ?? []).reverse()
     while (levelBuffers.length > 0) {
@@ -190,6 +191,7 @@ export function chooseLatest(
           sequence > positionOf(levelBuffer, level) ? levelBuffer.get(sequence) : undefined
         if (record === undefined || count >= recordsMax) return false
         if (bytes + record.octets.length > bytesMax) return false
+
         bytes += record.octets.length
         count++
         firsts.set(levelBuffer, sequence)
@@ -197,6 +199,7 @@ export function chooseLatest(
       })
     }
   }
+
   return firsts
 }
 

@@ -278,15 +278,18 @@ export class LogCollector {
   ): void {
     const { now, timeMs } = instant
     this.#followClock(instant)
+
     const quiet = { answers, heardAt: now, askedAt: undefined }
     const to = { connection, address, source, isV2: source !== undefined, ...quiet }
     this.#connections.set(connection, to)
     if (answers) this.#sweepAt = Math.min(this.#sweepAt, now + SWEEP_MS)
+
     if (source !== undefined) {
       const node = this.#node(source.node, originOf(to), now)
       // The time in the handshake is current. Records from the ring of a publisher are old and say little about its clock.
       node.clock.sample(timeMs - source.timeMs, now)
     }
+
     for (let level = 1; level <= this.#level; level++) this.#want('subscribe', to, level)
   }
 
@@ -352,14 +355,17 @@ export class LogCollector {
       this.#refused.foreign++
       return
     }
+
     this.#followClock(instant)
     const node = this.#node(batch.node, { address, name: batch.name }, now)
     // The machine may have rebooted since the last session, which resets its uptime.
     if (node.contact !== peer.contact) node.clock = new ClockOffset(now)
     node.contact = peer.contact
+
     const isBetter = instant.timeMs < CLOCK_SET_MS_MIN && batch.timeMs > CLOCK_SET_MS_MIN
     node.clock.sample((isBetter ? batch : instant).timeMs - batch.sentAt, now)
     node.bootMs = batch.timeMs - batch.sentAt
+
     const sentMs = batch.sentAt + node.clock.ms
     const begun = { epoch: batch.epoch, timeMs: sentMs - batch.ageMs, stableId }
     const run = this.#runOf(node, begun, now)
@@ -567,12 +573,14 @@ export class LogCollector {
     const key = isV2 ? who : `${who} ${address}`
     const known = this.#nodes.get(key)
     const name = given ?? known?.view.name ?? ''
+
     if (known !== undefined) {
       known.heardAt = now
       const { view } = known
       if (view.name !== name || view.address !== address) known.view = { ...view, name, address }
       return known
     }
+
     if (this.#nodes.size >= this.#options.nodesMax) this.#forget()
     const ids = isV2 ? { uuid: who, hash: undefined } : { uuid: undefined, hash: who }
     const node: NodeRecord = {

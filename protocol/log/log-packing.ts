@@ -58,9 +58,11 @@ export function pack(run: LogRun, options: PackOptions): Packed {
   const levelBuffers = [...run.levelBuffers]
     .filter(([level]) => level <= options.level)
     .sort(([one], [other]) => one - other)
+
   for (let bytes = 0; ; ) {
     const next = choose(levelBuffers, positions, options)
     if (next === undefined) return { entries, bytes, positions, isFull: false }
+
     const { level, levelBuffer, sequence, count, record, at } = next
     const fits = record !== undefined && ENTRY_HEAD_BYTES + record.octets.length <= freeBytes
     const entryBytes = ENTRY_HEAD_BYTES + (fits ? record.octets.length : 0)
@@ -70,6 +72,7 @@ export function pack(run: LogRun, options: PackOptions): Packed {
     ) {
       return { entries, bytes, positions, isFull: true }
     }
+
     bytes += entryBytes
     const ageMs = options.at - at
     if (fits) entries.push({ type: 'record', ageMs, octets: record.octets })
@@ -88,6 +91,7 @@ function choose(
   for (const [level, levelBuffer] of levelBuffers) {
     const sequence = positionOf(positions, levelBuffer) + 1
     if (sequence > levelBuffer.last) continue
+
     const first =
       firsts === undefined ? levelBuffer.first : (firsts.get(levelBuffer) ?? levelBuffer.last + 1)
     const count = Math.max(1, first - sequence)
@@ -101,9 +105,11 @@ function choose(
       record,
       at: last?.at ?? levelBuffer.droppedAt,
     }
+
     if (isHurried && record === undefined) return choice
     if (best === undefined || (!isHurried && isBefore(choice, best))) best = choice
   }
+
   return best
 }
 

@@ -56,9 +56,11 @@ export function saveRuns(all: readonly DatedRun[]): SavedRuns {
     healthy.slice(0, -HEALTHY_RUNS_MAX),
   ]
   const runs = counted.reduce(withCountsOf, all)
+
   // chooseLatest() serves the last run first, so the first run with errors goes last to get priority.
   const order = [...runs.filter((run) => run !== urgent[0]), ...urgent.slice(0, 1)]
   const firsts = chooseLatest(order, ({ safe }) => safe, LIMITS)
+
   return {
     runs: runs.map(({ node, name, epoch, beganAt, bootId, dates, levelBuffers }) => ({
       node,

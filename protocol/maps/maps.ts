@@ -137,6 +137,7 @@ export function tagOf(uuid: Uuid): Tag {
 export function encodeMapMessage(message: MapMessage, now: number): Uint8Array {
   const writer = new Writer().u8(VERSION).u8(TYPES.indexOf(message.type) + 1)
   const writeAll = (parts: readonly Packed[]) => writer.bytes(unpack(parts.join('')))
+
   if ('number' in message) writer.u64(message.number)
   if ('isStranded' in message) writer.u8(Number(message.isStranded))
   if (message.type === 'state') {
@@ -148,6 +149,7 @@ export function encodeMapMessage(message: MapMessage, now: number): Uint8Array {
         (canCheck ? CHECKS : 0),
     )
   }
+
   if ('root' in message) writeAll([message.root])
   if ('stranded' in message) writeAll([message.stranded as Packed])
   if ('peers' in message) writer.u32(message.peers.length).bytes(fromHex(message.peers.join('')))
@@ -155,6 +157,7 @@ export function encodeMapMessage(message: MapMessage, now: number): Uint8Array {
   if ('entries' in message) for (const entry of message.entries) writeEntry(writer, entry, now)
   if ('slots' in message) writeAll(message.slots)
   if ('branches' in message) writeAll(message.branches.flat())
+
   if (message.type === 'compare') {
     writer.u8(message.level)
     for (const index of message.indexes) writer.u16(index)
@@ -165,6 +168,7 @@ export function encodeMapMessage(message: MapMessage, now: number): Uint8Array {
   } else if (message.type === 'checked' && message.objection !== undefined) {
     writer.text1(message.objection.key).text1(cut(message.objection.reason, REASON_BYTES_MAX))
   }
+
   return writer.finish()
 }
 
@@ -191,6 +195,7 @@ export function decodeMapMessage(
 function readMessage(type: MapMessage['type'], reader: Reader, entries: () => Entry[]): MapMessage {
   const readHash = () => pack(reader.bytes(TREE_HASH_BYTES))
   const peers = () => times(reader.u32(), () => toHex(reader.bytes(TAG_BYTES)))
+
   if (type === 'push') return { type, peers: peers(), entries: entries() }
   if (type === 'state') {
     const flags = reader.u8()
@@ -204,6 +209,7 @@ function readMessage(type: MapMessage['type'], reader: Reader, entries: () => En
     }
     return reader.left === 0 ? state : { ...state, stranded: readHash() }
   }
+
   const number = reader.u64()
   switch (type) {
     case 'confirm':
@@ -214,6 +220,7 @@ function readMessage(type: MapMessage['type'], reader: Reader, entries: () => En
     case 'checked':
       if (reader.left === 0) return { type, number }
       return { type, number, objection: { key: reader.text1(), reason: reader.text1() } }
+
     case 'hashes':
       return {
         type,
@@ -227,6 +234,7 @@ function readMessage(type: MapMessage['type'], reader: Reader, entries: () => En
     }
     case 'entries':
       return { type, number, count: reader.u16(), entries: entries() }
+
     case 'get': {
       const isStranded = reader.u8() > 0
       return {
@@ -236,6 +244,7 @@ function readMessage(type: MapMessage['type'], reader: Reader, entries: () => En
         slots: asked(reader, () => pack(reader.bytes(SLOT_BYTES))),
       }
     }
+
     case 'compare': {
       const [isStranded, level] = [reader.u8() > 0, reader.u8()]
       const indexes = asked(reader, () => reader.u16())

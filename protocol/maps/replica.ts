@@ -281,28 +281,34 @@ export class Replica {
         this.#want(partner, { ...reported, root: message.root })
         if (this.#lacksCounters(partner)) this.#wanted.add(partner)
         break
+
       case 'push':
         this.#receive(partner, message.entries, message.peers)
         break
+
       case 'confirm':
         if (!this.#options.isHolder) return
         this.#want(partner, { ...reported, root: message.root, asked: message.number })
         break
+
       case 'confirmed': {
         const answered = message.number - this.#numberBase
         if (answered > 0 && answered <= partner.askedNumber)
           this.#want(partner, { ...reported, root: message.root, answered })
         break
       }
+
       case 'check': {
         const objection = this.#firstObjection(message.proposals)
         const { number } = message
         this.#send([partner.uuid], { type: 'checked', number, ...(objection && { objection }) })
         break
       }
+
       case 'checked':
         partner.handleVerdict(message.number, message.objection)
         break
+
       case 'compare':
       case 'get': {
         const tree = message.isStranded ? this.#table.stranded : this.#table.allowed
@@ -312,6 +318,7 @@ export class Replica {
         if (partner.isHolder && partner.isOpen && message.type === 'get') this.#sendStateSoon()
         break
       }
+
       default:
         this.#handleAnswer(partner, message)
     }
@@ -415,10 +422,12 @@ export class Replica {
       this.#fullBytes = undefined
       this.#retryRefused()
     }
+
     if (this.#now >= this.#roundAt()) {
       for (const partner of this.#rounds.take([...this.#partners.values()], this.#now))
         this.#sendState(partner)
     }
+
     for (const partner of this.#wanted) {
       if (this.#merkleSync !== undefined) break
       const isKnown = this.#settleIfKnown(partner)
@@ -426,6 +435,7 @@ export class Replica {
       if (!isKnown || partner.isUnderReview || this.#lacksCounters(partner))
         this.#begin(partner, isKnown)
     }
+
     if (this.#isOpen || !this.#canOpen()) return
     this.#isOpen = true
     this.#foundAt = NEVER

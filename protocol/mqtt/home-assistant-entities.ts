@@ -88,6 +88,7 @@ export function describe(node: DescribedNode): Description {
     held: new Set(),
     problems: [],
   }
+
   for (const source of sourcesOf(node)) {
     const { key, value } = source
     const path = pathOf(source)
@@ -98,17 +99,20 @@ export function describe(node: DescribedNode): Description {
       )
       continue
     }
+
     const given = node.hints.get(path)
     if (given === false || node.hints.get(key) === false) {
       found.hidden.add(id)
       continue
     }
+
     const report = (cause: string) =>
       void found.problems.push(`the hint ${HOME_ASSISTANT}/${path} of ${node.name} ${cause}`)
     const entity = entityOf(node, source, hintOf(given, value, report), report)
     if (entity !== undefined) found.entities.set(id, entity)
     else if (given !== undefined || value === null) found.held.add(id)
   }
+
   return found
 }
 
@@ -172,18 +176,22 @@ function entityOf(
     if (node.hints.has(pathOf(source))) report(`has no effect: ${NO_STATE}`)
     return undefined
   }
+
   // Skip an entity without a value, unless it is a control, which is useful even without a state.
   if (platform === undefined || (value === undefined && !isControl(platform))) return undefined
+
   const place = { site: node.site, node: node.name }
   const type = platform === 'button' ? undefined : stateTypeOf(hint, value, report)
   const isGraph = platform === 'sensor' && type === 'number' && !('device_class' in options)
   const { device_class: deviceClass } = options
+
   const method = findMethod(node, call)
   const group = node.values.get(key)?.group
   if (call !== undefined && method === undefined) {
     report(`names ${call}: the node has to serve it, and the bridge to list it in calls (--call)`)
     return undefined
   }
+
   return {
     platform,
     // Home Assistant refuses a whole message that has a lone surrogate.

@@ -126,6 +126,7 @@ export function readHint(given: unknown, usual: Platform | undefined): Hint {
   if (!isObject(hint) || Symbol.iterator in hint) {
     throw wrong('it has to be an object, or false')
   }
+
   const {
     platform: named,
     call,
@@ -137,6 +138,7 @@ export function readHint(given: unknown, usual: Platform | undefined): Hint {
   if (platform !== undefined && !choices) check('platform', platform, oneOf(...HINTED_PLATFORMS))
   if (isControl(platform)) check('call', call, textLike(/.\../s, 'a method such as lamp.set'))
   else if (call !== undefined) throw wrong('only a switch, a button or a number has the field call')
+
   const rules = RULES[platform ?? 'sensor']
   for (const [field, value] of Object.entries(options)) {
     if (!Object.hasOwn(rules, field)) {
@@ -145,8 +147,10 @@ export function readHint(given: unknown, usual: Platform | undefined): Hint {
     }
     check(field, value, rules[field] as Rule)
   }
+
   const [min, max] = rangeOf(options)
   if (min >= max) throw wrong(`min has to be less than max, but they are ${min} and ${max}`)
+
   const isNumeric = platform === 'number' || (platform === 'sensor' && checkUnits(options))
   return {
     platform,

@@ -61,6 +61,7 @@ export function arrange(
     part !== undefined && isSame(entity, wanted.get(id)?.entity)
   const isChanged = former.size !== wanted.size || ![...former].every(isKept)
   const capacity = bytesMax - encodeDiscovery(node, []).payload.length
+
   // Postpone removing entities that are moving between parts: Home Assistant can remove an entity only after the move.
   const late = [...former].filter(
     ([id, { entity, part }]) =>
@@ -72,13 +73,16 @@ export function arrange(
     const part = known?.entity.platform === entry.entity.platform ? known.part : undefined
     announced.set(id, { ...entry, part })
   }
+
   const parts = isChanged || isRepeated ? partsOf(node, former, announced) : []
   const overflowing = [...parts.entries()]
     .filter(([, part]) => (part.isChanged || isRepeated) && part.bytes > capacity)
     .map(([index]) => index)
     .filter((index) => canMove(node, former, index, capacity))
   if (overflowing.length > 0) return unload(former, overflowing)
+
   placeRest(node, announced, parts, capacity)
+
   const messages = new Map<number, Body[]>()
   for (const [index, { components, removals, isChanged }] of parts.entries()) {
     if (!isChanged && !isRepeated) continue
@@ -87,6 +91,7 @@ export function arrange(
     const bodies = lists.map((list) => encodeDiscovery(node, list))
     messages.set(index, bodies)
   }
+
   return { announced, messages, isChanged, isUnfinished: late.length > 0 }
 }
 

@@ -47,6 +47,7 @@ export function planDiscovery(
 ): DiscoveryPlan {
   const { now, isHere, hasHints, isListed } = options
   const { entities, hidden, held, problems } = describe(node)
+
   const all = new Map<string, AnnouncedEntity>()
   for (const [id, entity] of entities) all.set(id, { entity })
   for (const [id, { entity, missedAt = now }] of former) {
@@ -58,6 +59,7 @@ export function planDiscovery(
     if (isUnseen || held.has(id)) all.set(id, { entity })
     else if (now < missedAt + GRACE_MS) all.set(id, { entity, missedAt })
   }
+
   if (entities.size > ENTITIES_MAX) {
     problems.push(
       `${node.name} has too many values and fields for Home Assistant: hide some with hints`,
@@ -65,6 +67,7 @@ export function planDiscovery(
   }
   const wanted = new Map([...all].slice(0, ENTITIES_MAX))
   problems.push(...dropTooLarge(node, former, wanted, options))
+
   const missed = Array.from(wanted.values(), ({ missedAt = NEVER }) => missedAt)
   const dueAt = Math.min(NEVER, ...missed) + GRACE_MS
   return { ...arrange(node, former, wanted, options), dueAt, problems }

@@ -83,6 +83,7 @@ export function parseTopic(text: string): Topic | undefined {
   if (levels.some((level) => !level)) return undefined
   const [root, site = '', branch, node = '', kind, first = '', second = ''] = levels
   if (root !== ROOT) return undefined
+
   switch (`${levels.length} ${branch} ${kind ?? ''}`) {
     case '3 status ':
       return { kind: 'site-status', site }

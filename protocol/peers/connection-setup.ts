@@ -66,6 +66,7 @@ export function handleReached(
     leaveEndpoint(core, peer, { reason: 'another node is at its endpoint', nobodyListens: true })
     return
   }
+
   const { kept } = peer.mailbox
   const isContinued =
     kept !== undefined && contact?.continues && canHaveRead(peer.mailbox, contact.read)
@@ -74,20 +75,24 @@ export function handleReached(
     leaveEndpoint(core, peer, { reason: 'it does not know this contact', isForgotten: true })
     return
   }
+
   if (isContinued) core.jams.handleContinued(peer, contact, core.now)
   peer.handleClaim(up.claim)
   core.connections.handleReached(peer, connection, up)
   peer.resumption.handleReached(contact)
   peer.addressBook.handleReached()
+
   if (!isContinued && !peer.present) {
     greet(core, peer)
     return
   }
+
   const wasSilent = isLate(core, peer)
   // Resuming the session is a sign of life.
   if (isContinued) peer.liveness.handleData(core.now)
   // Reconnecting helped this silent peer, so reconnect the next one too.
   if (wasSilent) reconnectSilent(core)
+
   core.count('continued')
   core.trace({ type: 'returned', uuid: peer.uuid, endpoint: peer.endpoint })
   // A peer that has not entered may refuse each such connection, because it still has our former session.
@@ -114,11 +119,13 @@ export function handleInbound(core: Core, connection: ConnectionId, up: Up): voi
     core.connections.close(connection, 'it did not identify itself as another ZRE node')
     return
   }
+
   if (up.sequence !== undefined) {
     core.count('return-refused')
     core.connections.close(connection, 'a contact with an older Lyre begins again')
     return
   }
+
   const peer = core.peers.get(uuid)
   if (contact?.continues && peer?.heard) {
     handleContinued(core, peer, connection, { ...contact, address })
@@ -128,9 +135,11 @@ export function handleInbound(core: Core, connection: ConnectionId, up: Up): voi
     core.connections.close(connection, 'its contact has just ended')
     return
   }
+
   const token = contact?.token
   const former = contact?.continues ? core.pendingConnections.withToken(token) : undefined
   if (former !== undefined) closePending(core, former, 'its node continues over a new connection')
+
   const { reportsProgress = false, keepsRoll = false, tellsStatus = false } = contact ?? {}
   const identity = { uuid, address, token, reportsProgress, keepsRoll, tellsStatus, claim }
   const { pending, evicted } = core.pendingConnections.add(connection, identity, core.now)
@@ -154,6 +163,7 @@ function handleContinued(
   const { inbound } = peer
   const wasShared = inbound !== undefined && inbound === peer.outbound
   const isShareable = wasShared || !peer.isUp
+
   // Close a connection whose handshake is stale: a newer one was accepted (ids count down: -1, -2, ...), or the peer has confirmed more
   // messages since it dialled.
   const isDelayed = inbound !== undefined && connection > inbound
@@ -161,16 +171,20 @@ function handleContinued(
     core.connections.close(connection, 'its handshake was delayed')
     return
   }
+
   core.jams.handleContinued(peer, offer, core.now)
   core.connections.replaceInbound(peer, connection, 'the peer continues over a new connection')
   core.count('went-on')
   core.trace({ type: 'went-on', uuid: peer.uuid, endpoint: peer.endpoint })
+
   peer.liveness.handleData(core.now)
   peer.addressBook.handleAccepted(address, { isResumed: true })
   peer.resumption.handleResumed(offer)
+
   core.effects.push({ type: 'hold', connection })
   shareResumed(core, peer, { wasShared })
   if (peer.present && peer.inbound === connection) core.effects.push({ type: 'resume', connection })
+
   if (inbound !== undefined && !wasShared && peer.detectsDeadLinks) {
     peer.liveness.suspectStall()
     measure(core, peer)
@@ -187,6 +201,7 @@ export function handlePendingMessage(
     core.count('message-while-held')
     return
   }
+
   const peer = core.peers.get(pending.uuid)
   if (message.type !== 'hello') {
     core.count('before-hello')
@@ -197,12 +212,14 @@ export function handlePendingMessage(
     if (core.pendingConnections.ignore(pending)) closePending(core, pending, 'no HELLO came first')
     return
   }
+
   const refusal = refusalOf(message, core.options.limits.peerGroupsMax)
   if (refusal !== undefined) {
     core.count('hello-refused')
     closePending(core, pending, refusal)
     return
   }
+
   const seed = seedOf(core, pending, message)
   if (seed !== undefined) identify(core, seed, pending.uuid)
   if (peer?.heard) handleNewcomer(core, peer, pending, message)
@@ -223,6 +240,7 @@ function handleNewcomer(
     closePending(core, pending, 'another connection claims to be this peer already')
     return
   }
+
   pending.hello = hello
   if (probe === undefined) probes.open(peer, { cause: 'restart', until: NEVER, newcomer: pending })
   else probe.newcomer = pending
@@ -230,6 +248,7 @@ function handleNewcomer(
   if (!peer.present) {
     peer.addressBook.handleReport(reachable(hello.endpoint, pending.address))
   }
+
   if (!peer.present && peer.inbound === undefined) {
     // The old session has no connection left that we could probe, so it ends at once.
     core.end(peer, { cause: 'restart', reason: 'it greets this node again' })
@@ -250,20 +269,24 @@ export function accept(core: Core, pending: PendingConnection, hello: Hello): vo
     core.connections.close(connection, 'we know too many peers')
     return
   }
+
   core.connections.accept(peer, connection)
   peer.handleClaim(pending.claim)
   peer.backoff.hasTimedOut = false
   peer.liveness.handleData(core.now)
   peer.addressBook.handleAccepted(address)
+
   const waitMs = adoptHelloEndpoint(core, peer, { endpoint, address })
   applyHello(core, peer, hello)
   peer.resumption.handleAccepted(pending)
   endPreviousIncarnation(core, peer)
   core.change(peer, 'hello')
+
   if (peer.present || (peer.link.state === 'down' && inheritConnection(core, peer))) return
   if (connectsFromItsEndpoint(peer)) core.refusals.excuse(peer.endpoint)
   core.effects.push({ type: 'hold', connection })
   if (peer.link.state !== 'down') return
+
   // The peer is running, so dial it soon. Keep a minimum pause, so that a peer cannot make us dial in a tight loop.
   core.dials.waitAtMost(peer, waitMs)
   shareIfCrowded(core, peer)
@@ -280,6 +303,7 @@ function adoptHelloEndpoint(
 ): number {
   const isNew = endpoint !== peer.endpoint
   let waitMs = GREETED_WAIT_MS
+
   if (isNew) {
     peer.addressBook.handleReport(endpoint)
     const isElsewhere = !leadsTo(core, address, peer)
@@ -293,6 +317,7 @@ function adoptHelloEndpoint(
       if (isElsewhere && core.options.uuid < peer.uuid) waitMs *= CROSSED_WAITS
     }
   }
+
   if (isUnanswered(core, peer)) {
     // The peer was probably not there when that dial began. TCP retransmits with exponential backoff, so a new dial is faster.
     abortOutbound(core, peer, 'its HELLO arrived, but the dial had no answer')
@@ -307,16 +332,19 @@ export function enter(core: Core, peer: PeerRecord): void {
   core.strangers.handleEntered(peer)
   core.presentCount++
   peer.handleEntered(core.now)
+
   core.effects.push({ type: 'enter', peer: peer.view() })
   core.groups.enter(peer)
   for (const group of peer.groups) {
     core.effects.push({ type: 'join', peer: peer.view(), group })
   }
+
   peer.mailbox.open()
   write(core, peer)
   const { inbound: connection } = peer
   if (connection !== undefined && isAccepted(connection))
     core.effects.push({ type: 'resume', connection })
+
   if (core.probes.about(peer)?.newcomer !== undefined) startProbe(core, peer, 'restart')
   // Probe the peer if our HELLO is so old that it may have forgotten us. Not needed if its HELLO came over our connection.
   if (
@@ -325,6 +353,7 @@ export function enter(core: Core, peer: PeerRecord): void {
     core.now - peer.greetedAt >= ANSWER_TIMEOUT_MS
   )
     startProbe(core, peer, 'link')
+
   limitGroups(core, peer)
   // Drop dead peers now, or a program in a crash loop would be listed many times.
   for (const other of core.peers.values()) if (other.present && !other.isUp) endIfGone(core, other)

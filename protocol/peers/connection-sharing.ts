@@ -50,6 +50,7 @@ function isOneWay({ link }: PeerRecord, now: number): boolean {
 function share(core: Core, peer: PeerRecord, { isNew }: { readonly isNew: boolean }): void {
   const { inbound } = peer
   if (inbound === undefined || !mayShare(peer)) return
+
   core.connections.closeOutbound(peer, 'its own connection is used in both directions')
   const { kept } = peer.mailbox
   const epoch = peer.epoch + (core.greeted.has(peer.uuid) ? 1 : 0)
@@ -63,12 +64,14 @@ function share(core: Core, peer: PeerRecord, { isNew }: { readonly isNew: boolea
     }
     return
   }
+
   peer.addressBook.handleShared(core.now, { isNew })
   core.connections.share(peer, inbound)
   if (kept === undefined && !peer.present) {
     greet(core, peer)
     return
   }
+
   core.change(peer, 'greet')
   write(core, peer)
 }
@@ -90,24 +93,29 @@ export function receiveOverOutbound(
     core.effects.push({ type: 'hold', connection })
     return false
   }
+
   const isHello = message.type === 'hello'
   if (!mayShare(peer) || !peer.isUp || (!isHello && !peer.heard)) {
     core.count('message-from-inbox')
     return false
   }
+
   core.connections.replaceInbound(peer, connection, 'the peer now sends over our connection')
   if (peer.resumption.handleShared({ isHello }) || !isHello) return true
+
   const refusal = refusalOf(message, core.options.limits.peerGroupsMax)
   if (refusal !== undefined) {
     core.count('hello-refused')
     core.end(peer, { cause: 'refused', reason: refusal })
     return false
   }
+
   if (peer.heard) {
     // The peer began a new session instead of resuming the one on its own connection.
     if (core.change(peer, 'lose-theirs')) leave(core, peer, 'restart', { isRead: true })
     peer.reset()
   }
+
   applyHello(core, peer, message)
   core.change(peer, 'hello')
   return false

@@ -72,6 +72,7 @@ export function dial(core: Core, peer: PeerRecord): void {
     dials.remove(peer)
     return
   }
+
   const owner = connections.ownerOf(peer.endpoint)
   if (inheritConnection(core, peer)) return
   if (owner !== undefined && !yieldsEndpoint(core, owner, peer)) {
@@ -80,6 +81,7 @@ export function dial(core: Core, peer: PeerRecord): void {
     else forget(core, peer, 'another node is dialled there')
     return
   }
+
   if (!peer.isSeed && !peer.present) {
     const until = dials.vacantUntil(peer)
     const refusal = refusals.at(peer.endpoint, now)
@@ -90,6 +92,7 @@ export function dial(core: Core, peer: PeerRecord): void {
       return
     }
   }
+
   const late = dials.begin(peer)
   if (late !== undefined) {
     const reason = 'its inbox did not answer while other peers were waiting'
@@ -115,6 +118,7 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
   const outcome = outcomeOf(core, peer, failure)
   core.count('dial-failed')
   core.trace({ type: 'dial-failed', uuid: peer.uuid, endpoint: peer.endpoint, reason })
+
   if (peer.present) {
     if (peer.addressBook.handleOutcome(outcome, core.now, { isPresent: true }))
       handleAbsence(core, peer, failure)
@@ -125,15 +129,18 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
     forget(core, peer, reason)
     return
   }
+
   markUnreachable(core, peer, reason)
   core.probes.withdraw(peer)
   core.change(peer, 'lose-ours')
+
   // Forget an overdue peer now: it was kept only because this dial could still have succeeded (harmony.md 6.3).
   const isOverdue = core.now - peer.sinceAt >= core.options.expiredTimeoutMs
   if (isOverdue || (failure.nobodyListens && isOldGossip(core, peer))) {
     forget(core, peer, reason)
     return
   }
+
   peer.addressBook.handleOutcome(outcome, core.now)
   core.dials.retry(peer)
 }

@@ -89,11 +89,13 @@ function causeOf(core: Core, peer: PeerRecord): ExitCause {
 export function end(core: Core, peer: PeerRecord, ending: Ending): PendingConnection | undefined {
   const { cause, reason, keepsOutbound = false } = ending
   core.trace({ type: 'drop', uuid: peer.uuid, endpoint: peer.endpoint, reason })
+
   const probe = core.probes.close(peer)
   const newcomer = probe?.newcomer
   const isReplaced = ending.isReplaced === true || probe?.isReplaced === true
   const wasPresent = peer.present
   core.search.unreached.keepHello(peer)
+
   // If our connection stays open, a resumable peer still reads everything written to it, so those messages are not lost.
   const isRead = keepsOutbound && peer.resumable
   if (core.change(peer, keepsOutbound ? 'lose-theirs' : 'end')) {
@@ -101,10 +103,12 @@ export function end(core: Core, peer: PeerRecord, ending: Ending): PendingConnec
   } else if (cause === 'limit') {
     discardMessages(core, peer)
   }
+
   if (!keepsOutbound) core.connections.closeOutbound(peer, reason)
   core.connections.closeInbound(peer, reason)
   // The timeout for forgetting an absent peer starts at its last sign of life, as it does for a peer that expires.
   peer.reset(wasPresent ? peer.liveness.lastAt : peer.sinceAt)
+
   if (newcomer !== undefined) return newcomer
   if (keepsOutbound) {
     if (wasPresent) expectAnswer(core, peer, { cause: 'link', ms: ANSWER_TIMEOUT_MS })

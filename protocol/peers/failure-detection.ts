@@ -51,6 +51,7 @@ export function handleReport(core: Core, report: Report): void {
 function handleKnownEndpoint(core: Core, peer: PeerRecord, { endpoint, source }: Report): void {
   // A gossip hub may not have heard from the peer for a long time (gossip.md 5.2).
   if (source === 'gossip') return
+
   const { now, dials } = core
   if (endpoint === peer.endpoint) {
     peer.addressBook.handleHere(now)
@@ -65,6 +66,7 @@ function handleKnownEndpoint(core: Core, peer: PeerRecord, { endpoint, source }:
       return
     }
   }
+
   // Ignore beacons from an endpoint that did not recognize our session: the node there is not the peer, or has forgotten us.
   const isDenied = peer.present && peer.addressBook.isDenied(endpoint)
   if (!isDenied) peer.liveness.handleBeacon(core.options, now)
@@ -125,8 +127,10 @@ export function sweep(core: Core): void {
     closePending(core, pending, `no HELLO within ${handshakeMs(options)} ms`)
     pendingConnections.interrupt(pending, now + options.expiredTimeoutMs)
   }
+
   dials.sweep()
   core.jams.sweep()
+
   const quiet: PeerRecord[] = []
   const stalled: PeerRecord[] = []
   for (const peer of peers.values()) {
@@ -135,11 +139,13 @@ export function sweep(core: Core): void {
     else if (watch(core, peer) === 'quiet') quiet.push(peer)
     shareIfOneWay(core, peer)
   }
+
   renewStalled(core, stalled)
   planPings(core, quiet)
   if (quiet.some((peer) => isLate(core, peer))) reconnectSilent(core)
   callRolls(core)
   if (!core.suspects.isDeaf) pingIdlePeers(core)
+
   core.sweepAt =
     peers.size === 0 && pendingConnections.idle ? NEVER : now + sweepIntervalMs(options)
 }
@@ -228,6 +234,7 @@ function watchAbsent(core: Core, peer: PeerRecord): void {
 export function handleNoAnswer(core: Core, peer: PeerRecord): void {
   const probe = core.probes.about(peer)
   if (probe === undefined) return
+
   const { cause, newcomer, isReplaced } = probe
   const isActive = peer.whole && core.now - peer.liveness.heardAt < ACTIVE_MS
   if (peer.contact === 'greeted') {
@@ -244,6 +251,7 @@ export function handleNoAnswer(core: Core, peer: PeerRecord): void {
   } else {
     const reason = peer.whole ? 'it did not answer in time' : 'its connection did not come back'
     const isElsewhere = cause === 'link' && peer.whole
+
     // Keep our connection if a resumable peer sent a new HELLO but answered over that unshared connection, because it still knows us.
     const isOurs = peer.link.state === 'own' && peer.outbound !== peer.inbound
     const isAnswered = isOurs && core.confirmations.requestTo(peer) === undefined

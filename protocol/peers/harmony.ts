@@ -168,6 +168,7 @@ export class Harmony {
   stop(): void {
     const core = this.#core
     core.endpoint = undefined
+
     // Stop reading first: an answer to a PING would say that messages were read, but the application no longer gets them
     // (harmony.md 6.5).
     for (const { inbound: connection } of core.peers.values()) {
@@ -175,6 +176,7 @@ export class Harmony {
     }
     for (const connection of core.pendingConnections.connections)
       core.effects.push({ type: 'hold', connection })
+
     core.connections.stop()
     for (const peer of core.peers.values()) {
       core.greeted.handleForgotten(peer)
@@ -188,6 +190,7 @@ export class Harmony {
       }
       if (core.change(peer, 'end')) leave(core, peer, 'stop')
     }
+
     core.clear()
   }
 

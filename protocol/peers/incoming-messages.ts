@@ -19,6 +19,7 @@ export function handleCommand(core: Core, peer: PeerRecord, message: ZreMessage)
     case 'whisper':
       core.effects.push({ type: 'whisper', peer: peer.view(), content: message.content })
       break
+
     case 'shout':
       if (core.groups.own.has(message.group)) {
         const { group, content } = message
@@ -29,21 +30,25 @@ export function handleCommand(core: Core, peer: PeerRecord, message: ZreMessage)
         core.count('shout-after-leave')
       }
       break
+
     case 'join':
       handleJoin(core, peer, message)
       break
     case 'leave':
       handleLeave(core, peer, message)
       break
+
     case 'ping':
       if (isUnheard(core, peer))
         renew(core, peer, 'link', 'the peer does not receive what we write')
       if (peer.mailbox.answered) core.count('ping-unanswered')
       else post(core, peer, { type: 'ping-ok', bytes: 0, holders: 0 })
       break
+
     case 'goodbye':
       core.end(peer, { cause: 'goodbye', reason: 'it said GOODBYE' })
       break
+
     case 'elect':
     case 'leader':
       handleElection(core, peer, message)

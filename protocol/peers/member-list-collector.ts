@@ -153,6 +153,7 @@ export class Witnesses {
     this.#listed = listed
     this.#hasUnexplained = false
     this.#guests.clear()
+
     for (const [witness, { list }] of this.#asked) {
       if (list === undefined || !witness.present) continue
       for (const guest of list.guests ?? []) this.#guests.set(guest.uuid, guest)
@@ -167,6 +168,7 @@ export class Witnesses {
           listed.set(uuid, { ...member, isAwaited })
       }
     }
+
     for (const uuid of before.keys()) {
       const peer = listed.has(uuid) ? undefined : peers.get(uuid)
       const isObsolete = peer?.source === 'list' && isSecondHand(peer) && !peer.isUp

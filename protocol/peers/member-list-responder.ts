@@ -96,12 +96,14 @@ function listFor(core: Core, asker: PeerRecord, group: string): MemberList {
     peer.present
       ? peer.state !== 'entered' || now - peer.sinceAt < LISTEN_MS
       : peer.source !== 'list' && listedStandingOf(core, peer, '') === 'entering'
+
   // Nodes on one machine share the same blind spots, so the asker needs a witness on another machine.
   const sharesBlindSpots =
     isOnOwnMachine(core, asker) &&
     others.some((peer) => peer.present && !isOnOwnMachine(core, peer))
   // Listing a node that is known only second-hand would keep a stale entry alive.
   const known = others.filter((peer) => !isSecondHand(peer) || peer.unreachable !== undefined)
+
   return {
     type: 'list',
     group,

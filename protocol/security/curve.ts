@@ -276,10 +276,12 @@ export class CurveClient extends CurveMechanism {
     if (welcome?.length !== KEY_BYTES + COOKIE_BYTES) {
       throw new WireError('curve.md 4.2', 'the peer does not have the key that we expected')
     }
+
     const { ciphers, keyPair, serverKey } = this.#options
     const theirs = welcome.subarray(0, KEY_BYTES)
     const key = this.agree(this.#transient, theirs)
     this.#options.bind?.(concatenate([this.#transient.publicKey, theirs]))
+
     const vouch = concatenate([this.#transient.publicKey, serverKey])
     const content = new Writer()
       .bytes(keyPair.publicKey)
@@ -292,6 +294,7 @@ export class CurveClient extends CurveMechanism {
       .u64(INITIATE_COUNT)
       .bytes(ciphers.box.seal(content, nonceOf(OF_INITIATE, INITIATE_COUNT), key))
       .finish()
+
     this.#session = {
       side: 'client',
       key,
@@ -341,10 +344,12 @@ export class CurveServer extends CurveMechanism {
     if (major !== 1 || minor !== 0) {
       throw new WireError('curve.md 4.1', `the peer speaks CURVE ${major}.${minor}, we need 1.0`)
     }
+
     reader.skip(PADDING.length)
     const theirs = reader.bytes(KEY_BYTES)
     const nonce = nonceOf(OF_HELLO, reader.u64())
     const signature = reader.bytes(reader.left)
+
     for (const keyPair of this.#options.keyPairs) {
       const key = this.agree(keyPair, theirs)
       const zeros = ciphers.box.open(signature, nonce, key)
@@ -352,6 +357,7 @@ export class CurveServer extends CurveMechanism {
       if (!isEqual(zeros, SIGNATURE)) {
         throw new WireError('curve.md 4.1', 'the box of HELLO does not contain 64 zeros')
       }
+
       const transient = ciphers.createKeyPair()
       const cookieKey = ciphers.random(KEY_BYTES)
       const cookie = this.box(OF_COOKIE, cookieKey, concatenate([theirs, transient.secretKey]))
@@ -360,6 +366,7 @@ export class CurveServer extends CurveMechanism {
       this.#welcomed = { cookieKey, transient, serverKey: keyPair.publicKey }
       return
     }
+
     throw new WireError('curve.md 4.1', 'the peer expects that this node has another key')
   }
 
@@ -369,6 +376,7 @@ export class CurveServer extends CurveMechanism {
     if (cookie === undefined) {
       throw new WireError('curve.md 4.3', 'the peer did not return our cookie')
     }
+
     const theirs = cookie.subarray(0, KEY_BYTES)
     const key = this.agree(transient, theirs)
     const received = reader.u64()
@@ -377,6 +385,7 @@ export class CurveServer extends CurveMechanism {
     if (content === undefined) {
       throw new WireError('curve.md 4.3', 'INITIATE was changed on its way')
     }
+
     const initiate = new Reader(content, 'curve.md 4.3')
     const clientKey = initiate.bytes(KEY_BYTES)
     const sealed = initiate.bytes(LONG_NONCE_BYTES + VOUCH_BYTES)
@@ -387,6 +396,7 @@ export class CurveServer extends CurveMechanism {
     if (!this.#accepts(clientKey)) {
       throw new WireError('curve.md 4.4', 'the peer has a key that this node does not accept')
     }
+
     this.#options.bind?.(concatenate([theirs, transient.publicKey]))
     const keys = { key, clientKey: theirs, serverKey: transient.publicKey }
     const session: Session = { side: 'server', ...keys, sent: READY_COUNT, received }

@@ -360,6 +360,7 @@ export class Callee {
       caller = { calls: new Map(), memoryBytes: 0, remembered: undefined }
       this.#callers.set(uuid, caller)
     }
+
     const known = caller.calls.get(id)
     if (known !== undefined) {
       // The call is a duplicate. A running call will answer later; an aborted stream cannot, so report its result as lost.
@@ -368,15 +369,18 @@ export class Callee {
       else this.#orphans.delete(known)
       return
     }
+
     const ended = caller.remembered?.find(id)
     if (ended !== undefined) {
       this.#handlers.send(uuid, ended === 'lost' ? lostAnswer(id) : ended)
       return
     }
+
     caller.calls.set(id, call)
     caller.memoryBytes += call.memoryBytes
     this.#memoryBytes += call.memoryBytes
     this.#running++
+
     if (caller.calls.size > CALLS_MAX) this.#refuse(call, 'busy', 'has too many calls of this node')
     else if (this.#running > CALLS_TOTAL_MAX) this.#refuse(call, 'busy', 'has too many calls')
     else this.#gate.handleCall(call, now)

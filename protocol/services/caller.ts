@@ -184,13 +184,16 @@ export class Caller {
       { type: 'call', id, service, method, value: args, isIdempotent },
       encoded,
     )
+
     // Check the size now: if the call has to wait for a server, a later error would not reach the caller.
     this.#handlers.check(content)
+
     this.#nextId++
     const call = new OutgoingCall({ id, content, now }, request, receiver)
     call.beyondJson = encoded.beyondJson
     call.isHeld = isHeld
     this.#calls.set(id, call)
+
     if (call.timeoutAt < this.#dueAt) this.#dueAt = call.timeoutAt
     if (this.#waiting.has(keyOf(request)) || !this.#advance(call, now)) this.#wait(call)
     return call
@@ -359,15 +362,18 @@ export class Caller {
         this.#handlers.send(uuid, encodeCallMessage({ type: 'confirm', id: call.id, startBy }))
         break
       }
+
       case 'stream':
         call.isStream = true
         call.timeoutAt = Number.POSITIVE_INFINITY
         this.#keepOnly(call, uuid)
         call.receiver.handleAnswer(message, uuid)
         break
+
       case 'value':
         call.receiver.handleAnswer(message, uuid)
         break
+
       case 'refusal':
         this.#free(call, uuid)
         call.places = call.places.filter((place) => place !== uuid)
@@ -375,6 +381,7 @@ export class Caller {
         call.refusal = { ...message, uuid }
         if (call.places.length === 0) this.#moveOn(call, now)
         break
+
       default:
         this.#keepOnly(call, uuid)
         this.#end(call)
@@ -445,15 +452,18 @@ export class Caller {
       isExcluded: (other) => this.#isExcluded(call, other, now),
     })
     if (server === undefined) return false
+
     const isReadable = !call.request.isExact || this.#isExactAt(call, server.uuid)
     const content = isReadable ? call.content : this.#inPlainJson(call)
     if (content === undefined) return this.#place(call, now)
+
     this.#sendDeadline(call, server.uuid)
     if (!this.#handlers.send(server.uuid, content, call)) {
       // The send failed, so the peer is about to exit.
       this.servers.remove(server.uuid)
       return this.#place(call, now)
     }
+
     call.places = call.places.length === 0 ? [server.uuid] : [...call.places, server.uuid]
     if (call.request.limitsOnlyStart && !this.#clocks.has(server.uuid)) {
       // An earlier Lyre starts the call without asking.

@@ -200,6 +200,7 @@ export function encodeCallMessage(
   writer.clear().u8(isAgain ? IDEMPOTENT_CALL : CODES[type])
   writer.u64(type === 'catalog' ? (message.sentAt ?? 0) : id)
   if ('running' in message) writer.u32(message.running)
+
   switch (type) {
     case 'call':
       writer.text1(message.service).text1(message.method)
@@ -224,6 +225,7 @@ export function encodeCallMessage(
       writer.text1(cut(message.code, NAME_BYTES_MAX))
       writer.bytes(utf8(cut(message.text, ERROR_BYTES_MAX)))
   }
+
   if (encoded === undefined) return [writer.finish()]
   // Calls and answers are kept, to be sent later or again.
   if (hasOwnedFrames) encoded.frames.forEach(shareFrame)
@@ -288,6 +290,7 @@ function read(reader: Reader, content: Frames): CallMessage | undefined {
   const code = reader.u8()
   const type = TYPES.get(code)
   const id = reader.u64()
+
   switch (type) {
     case 'call': {
       const service = reader.text1()
@@ -297,6 +300,7 @@ function read(reader: Reader, content: Frames): CallMessage | undefined {
       const isIdempotent = code === IDEMPOTENT_CALL
       return { type, id, service, method, value, isIdempotent, ...(isExact && { isExact }) }
     }
+
     case 'cancel':
     case 'stream':
       return { type, id }
@@ -308,12 +312,14 @@ function read(reader: Reader, content: Frames): CallMessage | undefined {
       return { type, id, sentAt: reader.u64() }
     case 'more':
       return { type, id, count: reader.u32() }
+
     case 'value':
       return { type, id, ...readValue(reader, content) }
     case 'result':
       return { type, id, running: reader.u32(), ...readValue(reader, content) }
     case 'end':
       return { type, id, running: reader.u32() }
+
     case 'services': {
       const running = reader.u32()
       const { value } = readValue(reader, content)
@@ -324,6 +330,7 @@ function read(reader: Reader, content: Frames): CallMessage | undefined {
       const value = catalogOf(readValue(reader, content).value)
       return value && { type, id: 0, roomBytes, value, ...(id > 0 && { sentAt: id }) }
     }
+
     case 'error':
     case 'refusal':
       return {

@@ -21,12 +21,14 @@ export function rollbackOf(
       [current ?? [], offered ?? [], stop ?? []].flat(),
     ),
   )
+
   const all = machines.flatMap(({ current, previous }) => [current ?? [], previous ?? []].flat())
   const latestFiles = all.filter(({ id }) => id === latest?.id).map(filesOf)
   // A machine that was installed with the files of the latest version has them under another id, because their dates differ.
   const isCopy = (version: KeptVersion): boolean =>
     version.stage === undefined && latestFiles.includes(filesOf(version))
   const kept = all.filter((version) => version.id !== latest?.id && !isCopy(version))
+
   const stages = [
     ...kept,
     ...offers.map(({ id, release }) => ({ id, stage: release?.stage ?? 'open' })),
@@ -36,6 +38,7 @@ export function rollbackOf(
   const hasSpread = (version: KeptVersion): boolean =>
     stages.some(({ id, stage }) => id === version.id && stage === 'open') ||
     countOf(version) === Math.max(2, machines.length)
+
   const guesses = kept
     .filter((version) => !stages.some(({ id }) => id === version.id))
     .sort((one, other) => countOf(other) - countOf(one) || one.at - other.at)

@@ -161,6 +161,7 @@ export function unlessEmpty<Item>(list: readonly Item[]): readonly Item[] | unde
 export function afterTrial(state: UpdateState, failure: string | undefined): UpdateState {
   const { current, previous, pending, failed } = state
   if (pending === undefined) return state
+
   const { version } = pending
   if (pending.kind === ROLLBACK) {
     const add = (one: UpdateState['failed'][number]) =>
@@ -169,6 +170,7 @@ export function afterTrial(state: UpdateState, failure: string | undefined): Upd
         : { ...one, reason: `${one.reason}; then the previous version failed, too: ${failure}` }
     return { ...state, pending: undefined, failed: failed.map(add) }
   }
+
   if (failure === undefined) {
     return {
       ...withData(state, pending.data),
@@ -178,6 +180,7 @@ export function afterTrial(state: UpdateState, failure: string | undefined): Upd
       pending: undefined,
     }
   }
+
   return {
     ...state,
     previous: previous?.id === version.id ? undefined : previous,

@@ -144,10 +144,12 @@ export class OwnValues {
   ): Uint8Array[] {
     const reader = this.#readers.get(uuid)
     if (reader === undefined || !this.isPending(uuid)) return []
+
     const { isNew, held, changed } = reader
     const keys = isNew ? [...this.#values.keys()] : [...changed]
     reader.isNew = false
     changed.clear()
+
     const gone: ValueEntry[] = []
     const present: ValueEntry[] = []
     const scopes = new Map<string, number[]>()
@@ -162,6 +164,7 @@ export class OwnValues {
         present.push({ key, data: value.data, ageMs, keepMs: value.keepMs })
       } else if (held.delete(key)) gone.push({ key, data: undefined, ageMs: 0, keepMs: 0 })
     }
+
     const messages = gone.length > 0 ? [encodeValues({ isAll: false, entries: gone })] : []
     for (const [group, indexes] of scopes) messages.push(encodeScope({ group, indexes }))
     if (isNew || present.length > 0) messages.push(encodeValues({ isAll: isNew, entries: present }))

@@ -92,6 +92,7 @@ export class PeerValues {
       this.#scopes.set(peer.uuid, known)
       return []
     }
+
     this.#scopes.delete(peer.uuid)
     const { isAll, entries } = decodeValues(content)
     const arrived = entries.map(({ key, data: view, ageMs, keepMs }, index) => {
@@ -106,11 +107,13 @@ export class PeerValues {
       }
       return { key, stored, value: data && decodeValue(data), ageMs }
     })
+
     const changes = isAll ? this.#replaceFormer(peer) : []
     const owner = this.#ownerOf(peer)
     // Remove all old values before adding the new ones, or an intermediate state could exceed the size limit.
     const removals = arrived.map(({ key }) => remove(owner, key))
     if (isAll) changes.push(...removeAll(owner))
+
     for (const [index, { key, stored, value, ageMs }] of arrived.entries()) {
       const removal = removals[index]
       if (stored !== undefined && this.#add(owner, key, stored) && !stored.isRefused) {

@@ -141,11 +141,13 @@ export class FrameReader {
       this.#isLent = true
       return new Uint8Array(gathered.body.buffer, gathered.have)
     }
+
     this.#target = undefined
     if (this.#reusesWindow) return this.#reusedRoom()
     const left = this.#to - this.#from
     const free = this.#isWindow ? this.#memory.length - this.#to : 0
     if (this.#windowBytes === 0 && free < QUIET_BYTES_MAX) return undefined
+
     this.#isLent = true
     if (free < this.#windowBytes / 4 || left + free < this.#wantedBytes) {
       // Copy the unread bytes into a new window. Views that were handed out keep the old window alive.
@@ -159,6 +161,7 @@ export class FrameReader {
       // Halve the next window, down to none, so that a link that becomes quiet frees its memory.
       this.#windowBytes = this.#windowBytes > WINDOW_BYTES_MIN ? this.#windowBytes / 2 : 0
     }
+
     return new Uint8Array(this.#memory.buffer, this.#to)
   }
 
@@ -263,6 +266,7 @@ export class FrameReader {
     const start = this.#from
     const left = this.#to - start
     if (left < SHORT_HEADER_BYTES) return this.#rest()
+
     const flags = memory[start] as number
     let size = memory[start + 1] as number
     let headerBytes = SHORT_HEADER_BYTES
@@ -271,11 +275,13 @@ export class FrameReader {
       size = longSize(memory, start + 1)
       headerBytes = LONG_HEADER_BYTES
     }
+
     const sizeMax = (flags & COMMAND) !== 0 ? COMMAND_BYTES_MAX : bytesMax
     if (size > sizeMax) {
       throw new WireError('zmtp.md 3.3', `a frame of ${size} bytes, limit ${sizeMax}`)
     }
     if (size >= this.#largeBytes && !this.#reusesWindow) this.#windowBytes = WINDOW_BYTES_MIN
+
     if (left - headerBytes >= size) {
       this.flags = flags
       this.octets = memory
@@ -286,11 +292,13 @@ export class FrameReader {
       if (this.#copiesLeft > 0) this.#copyOut()
       return true
     }
+
     const waitsBytes = this.#isWindow ? this.#memory.length / 2 : GATHER_BYTES_MIN
     if (size < waitsBytes || (this.#reusesWindow && this.#isWindow)) {
       this.#wantedBytes = headerBytes + size
       return this.#rest()
     }
+
     this.#gathered = { flags, size, body: NO_BYTES, have: 0, aheadBytes: 0 }
     this.#from = start + headerBytes
     return this.#gather(this.#gathered)
@@ -305,9 +313,11 @@ export class FrameReader {
     const memory = this.#memory
     const start = this.#from + SHORT_HEADER_BYTES
     if (start >= this.#to || memory[start - 2] !== MORE) return false
+
     const end = start + (memory[start - 1] as number)
     let bodyStart = end + SHORT_HEADER_BYTES
     if (bodyStart > this.#to) return false
+
     let size = memory[end + 1] as number
     const flags = memory[end] as number
     if (flags === LONG) {
@@ -317,10 +327,12 @@ export class FrameReader {
     } else if (flags !== 0) {
       return false
     }
+
     const bodyEnd = bodyStart + size
     if (bodyEnd > this.#to || end - start + size > bytesMax || this.#gathered !== undefined) {
       return false
     }
+
     // Comparing is faster than storing the same value again.
     if (this.octets !== memory) this.octets = memory
     this.start = start

@@ -135,6 +135,7 @@ export class FrameWriter {
     const headerBytes = size > 0xff ? LONG_HEADER_BYTES : SHORT_HEADER_BYTES
     const copied = size <= COPY_BYTES_MAX
     this.#ensureCapacity(copied ? headerBytes + size : headerBytes)
+
     const chunk = this.#chunk
     const start = this.#end
     if (size > 0xff) {
@@ -144,9 +145,11 @@ export class FrameWriter {
       chunk[start] = flags
       chunk[start + 1] = size
     }
+
     this.#end = start + headerBytes
     this.#size += headerBytes + size
     this.#commandBytes = 0
+
     if (copied) {
       chunk.set(body, this.#end)
       this.#end += size

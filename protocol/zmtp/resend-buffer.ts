@@ -91,6 +91,7 @@ export class KeptFrames {
     const parts = this.#parts
     let skip = this.#confirmedTo - this.#from
     let frames: Uint8Array[] = []
+
     for (let index = this.#first; index < parts.length; index++) {
       const part = parts[index] as Uint8Array
       let at = Math.min(skip, part.length)
@@ -100,6 +101,7 @@ export class KeptFrames {
         const isLong = (flags & LONG) !== 0
         const size = isLong ? longSize(part, at + 1) : (part[at + 1] as number)
         at += isLong ? LONG_HEADER_BYTES : SHORT_HEADER_BYTES
+
         // A large body is a separate part, which follows that of its header.
         const isApart = at + size > part.length
         const body = isApart ? (parts[++index] as Uint8Array) : part.subarray(at, at + size)

@@ -314,6 +314,7 @@ export class ZmtpConnection {
           if (this.#input?.idle) this.#input = undefined
           break
         }
+
         if (event === undefined) continue
         if (event.type !== 'message' || !this.#publishes) return event
         const subscription = subscriptionInMessage(event, this.#limits.topicBytesMax)
@@ -327,6 +328,7 @@ export class ZmtpConnection {
       }
       this.#fail(error)
     }
+
     if (this.#state.type !== 'closed') return undefined
     const { error } = this.#state
     this.#state = ENDED_STATE
@@ -503,15 +505,18 @@ export class ZmtpConnection {
       if (!this.#readGreeting(input, mechanism)) return 'starved'
       this.#state = { type: 'handshake', mechanism }
     }
+
     // A mechanism may have waited for a decision of its owner (zmtp.md 4.11).
     this.#sendCommands(mechanism)
     if (mechanism.peer !== undefined) return this.#finishHandshake(mechanism.peer)
+
     if (!input.next(COMMAND_BYTES_MAX)) return 'starved'
     if ((input.flags & COMMAND) === 0) {
       throw new WireError('zmtp.md 4.1', 'the peer sent a message before the end of the handshake')
     }
     const command = decodeHandshakeCommand(input.body())
     if (command.name === 'ERROR') throw refusal(command.data)
+
     mechanism.handleCommand(command)
     this.#deadline = now + this.#limits.handshakeTimeoutMs
     this.#sendCommands(mechanism)
@@ -574,6 +579,7 @@ export class ZmtpConnection {
     const input = this.#reader()
     this.#message ??= takeMessage()
     const message = this.#message
+
     if (this.#framesCount === 0 && input.pair(this.#messageBytesMax)) {
       if (message.octets !== input.octets) message.octets = input.octets
       message.start = input.start
@@ -581,8 +587,10 @@ export class ZmtpConnection {
       message.rest = [input.second()]
       return message
     }
+
     if (!input.next(this.#messageBytesMax - this.#framesBytes)) return 'starved'
     if ((input.flags & COMMAND) !== 0) return this.#handleTraffic(input.body(), now)
+
     if (this.#framesCount === 0) {
       message.octets = input.octets
       message.start = input.start
@@ -594,11 +602,13 @@ export class ZmtpConnection {
     } else {
       message.rest.push(input.body())
     }
+
     if ((input.flags & MORE) === 0) {
       this.#framesCount = 0
       this.#framesBytes = 0
       return message
     }
+
     this.#framesBytes += input.end - input.start
     const { messageFramesMax } = this.#limits
     if (++this.#framesCount >= messageFramesMax) {

@@ -132,6 +132,7 @@ export function writeHeader(command: ZreCommand, sequence: number): Writer {
     octets[SEQUENCE_AT + 1] = sequence
     return whisperWriter
   }
+
   writer.clear().u16(SIGNATURE).u8(IDS[command.type]).u8(VERSION).u16(sequence)
   switch (command.type) {
     case 'ping':
@@ -155,6 +156,7 @@ export function writeHeader(command: ZreCommand, sequence: number): Writer {
       writer.text1(command.group).text1(command.leader)
       break
   }
+
   return writer
 }
 
@@ -185,17 +187,20 @@ export function decodeMessage(message: {
     const sequence = (octets[start + 4] as number) * 0x100 + (octets[start + 5] as number)
     return { type: 'whisper', sequence, content: ownOf(content) }
   }
+
   const reader = new Reader(octets, 'zre.md 2.3', message)
   if (reader.u16() !== SIGNATURE) throw new WireError('zre.md 2.2', 'not a ZRE message')
   const id = reader.u8()
   const version = reader.u8()
   if (version !== VERSION) throw new WireError('zre.md 2.2', `ZRE version ${version}`)
   const sequence = reader.u16()
+
   if (id === IDS.shout) {
     const group = reader.text1()
     reader.end()
     return { type: 'shout', sequence, group, content: ownOf(content) }
   }
+
   if (id < IDS.hello || id > IDS.goodbye) return { type: 'unknown', id, sequence }
   if (id !== IDS.whisper && content.length > 0) {
     throw new WireError('zre.md 2.4', `${content.length} frames behind a command that has none`)

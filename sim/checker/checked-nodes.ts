@@ -148,6 +148,7 @@ export class CheckedNodes {
       return
     }
     if (event.type === 'warning') return
+
     const { uuid } = event.peer
     if (event.type === 'enter') {
       const session = { uuid, at: this.#clock.now, groups: NO_GROUPS, wasEvasive: false, isForged }
@@ -155,6 +156,7 @@ export class CheckedNodes {
       this.pairCount++
       return
     }
+
     const session = node.sessions.get(uuid)
     if (session === undefined) return
     if (event.type === 'exit') {

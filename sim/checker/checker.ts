@@ -63,12 +63,14 @@ export class Checker {
     const troubles = new Troubles(simulation, options)
     const run = { clock: simulation, nodes, troubles }
     const report: Report = (invariant, about) => this.#find(invariant, about)
+
     const conditions = conditionsOf(options)
     const messages = new MessageChecks(run, conditions, report)
     const sessions = new SessionChecks({ ...run, messages }, conditions, report)
     const limits = new LimitChecks(run, options.faults, report)
     const problems = new ProblemChecks(run, conditions, report)
     const seals = new SealChecks(nodes, report)
+
     this.#simulation = simulation
     this.#nodes = nodes
     this.#journal = new Journal(trace)
@@ -78,11 +80,13 @@ export class Checker {
     this.#problems = problems
     this.#logs = new LogChecks(simulation, nodes, conditions, report)
     this.#synced = new SyncedChecks(run, conditions, report)
+
     simulation.observe(this.#journal)
     if (trace !== undefined) simulation.observe(new MessageTracer(this.#journal))
     // Only runs with a sealed network need this observer, which scans every byte.
     const networks = [...(options.networks?.values() ?? [])]
     if (networks.some(({ keys }) => keys.length > 0)) simulation.observe(seals.observer())
+
     simulation.observe({
       fault: ({ fault }) => {
         troubles.fault(fault)
@@ -102,6 +106,7 @@ export class Checker {
       event: ({ node: simulated, event }) => {
         const node = nodes.get(simulated)
         if (node === undefined) return
+
         seals.event(node, event)
         sessions.event(node, event)
         messages.event(node, event)

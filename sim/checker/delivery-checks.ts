@@ -171,16 +171,19 @@ export class MessageChecks {
     const { uuid } = event.peer
     const peer = this.#nodes.withUuid(uuid)
     if (peer === undefined) return
+
     const group = event.type === 'shout' ? event.group : ''
     const hash = hashOf(event.content)
     const conversation = this.#conversations.get(uuid)?.get(node.uuid) ?? new SentMessages()
     const { messages, next } = conversation
+
     const find = (since: number) => {
       const fits = (one?: SentMessage) => isMessage(one, hash, group) && Number(one?.at) >= since
       let index = next
       while (index < messages.length && !fits(messages[index])) index++
       return index
     }
+
     // Prefer a message sent since the receiver started, because channels repeat their first message for each process with the same uuid.
     const ofThisStart = find(node.startedAt)
     const index = ofThisStart < messages.length ? ofThisStart : find(Number.NEGATIVE_INFINITY)
@@ -192,6 +195,7 @@ export class MessageChecks {
       this.#report('I4', { node, peer, expected: 'each message of the peer once, in order', seen })
       return
     }
+
     const session = node.sessions.get(uuid)
     const isSameSession = session !== undefined && session === conversation.session
     for (const skipped of this.#countMissing(conversation, index, node)) {
@@ -199,6 +203,7 @@ export class MessageChecks {
     }
     this.#accountOf(message.sender).arrivedCount++
     if (index === next) this.#checkDelay(node, message)
+
     // Channels also repeat their first message in each session. Only later messages show which copy has arrived.
     const isAmbiguous = !isSameSession || conversation.twin !== undefined
     conversation.twin = isAmbiguous ? findTwin(messages, message) : undefined
@@ -296,6 +301,7 @@ export class MessageChecks {
     const sender = this.#nodes.withUuid(from)
     const receiver = this.#nodes.withUuid(to)
     const { messages, next } = conversation
+
     // The receiver does not use Lyre, so we cannot know what it received. Excuse its remaining messages.
     if (receiver === undefined) {
       for (const message of messages.slice(next)) this.#accountOf(message.sender).excusedCount++
@@ -308,11 +314,13 @@ export class MessageChecks {
         }
       }
     }
+
     const { missingCount, lostCount, mayDrop, hasStopped } = conversation
     // Skip the loss check if an earlier node with the same uuid sent some of the messages: it crashed without reporting its losses.
     if (messages.some((message) => message.sender !== sender)) return
     if (hasStopped || this.#conditions.hasShortQueues || missingCount <= lostCount) return
     if (sender === undefined || receiver === undefined || !sender.sessions.has(to)) return
+
     if (mayDrop) {
       this.#checkLoss(sender, receiver, missingCount - lostCount)
       return
@@ -333,25 +341,30 @@ export class MessageChecks {
   #checkAccount(node: CheckedNode): void {
     const messages = node.simulated.lyre?.diagnostics().messages
     if (messages === undefined) return
+
     const account = this.#accountOf(node)
     const before = this.#settled.get(node) ?? NO_COUNTS
     this.#settled.set(node, { ...messages })
+
     const { waiting, unconfirmed } = messages
     const sent = messages.sent - before.sent
     const confirmed = messages.confirmed - before.confirmed
     const lost = messages.lost - before.lost
     const dropped = messages.dropped - before.dropped
+
     const check = (isTrue: boolean, expected: string, seen: string) => {
       if (!isTrue) this.#report('I19', { node, expected, seen })
     }
     const sum = waiting + unconfirmed + confirmed + lost + dropped
     check(sent === sum, `sent ${sent} as the sum of the other counts`, `${sum}`)
+
     const { sentCount, arrivedCount, excusedCount, missingCount, refusedCount } = account
     const isSent = sent === sentCount || this.#conditions.hasShortQueues
     check(isSent, `sent ${sentCount}, as the application did`, `sent ${sent}`)
     check(account.lostCount <= lost, `at least ${account.lostCount} lost, as in exits`, `${lost}`)
     const isCounted = missingCount <= lost + waiting + dropped + refusedCount
     check(isCounted, `${missingCount} missing messages in the count of lost ones`, `${lost} lost`)
+
     const arrived = arrivedCount + excusedCount
     check(confirmed <= arrived, `at most ${arrived} confirmed`, `${confirmed}`)
     const known = confirmed + lost + unconfirmed
@@ -360,6 +373,7 @@ export class MessageChecks {
       `${arrivedCount} arrived, so as many confirmed or lost`,
       `${known}`,
     )
+
     if (node.state !== 'started' || waiting + unconfirmed === 0) return
     const seen = `${waiting} waiting, ${unconfirmed} unconfirmed`
     this.#report('I5', { node, expected: 'all messages arrived or lost', seen })

@@ -69,9 +69,11 @@ export class LogChecks {
   line(line: LogLine): void {
     const { uuid } = line.node
     if (uuid === undefined || line.event === 'restart' || this.#nodes.isHostile) return
+
     this.#readClock()
     const node = this.#nodes.withUuid(uuid)
     const { epoch = 0, level, sequence = 0 } = line.event === 'gap' ? line : line.record
+
     const runs = this.#runs.get(uuid) ?? []
     const run = runs.find((one) => one.epoch === epoch) ?? {
       epoch,
@@ -79,15 +81,18 @@ export class LogChecks {
       missing: new Set(),
     }
     this.#runs.set(uuid, [...runs.filter((one) => one !== run), run])
+
     if (line.event === 'record' && run.missing.delete(`${level} ${sequence}`)) return
     for (let index = 0; line.event === 'gap' && index < line.count; index++)
       run.missing.add(`${level} ${sequence + index}`)
+
     const next = (run.lasts.get(level) ?? 0) + 1
     run.lasts.set(level, sequence + (line.event === 'gap' ? line.count - 1 : 0))
     if (sequence !== next) {
       const expected = `record ${next} of level ${level}, or a gap that begins with it`
       this.#report('I24', { node, expected, seen: `${line.event} ${sequence}` })
     }
+
     const at = line.event === 'record' ? line.record.fields?.[LOGGED_AT] : undefined
     if (node?.isAwake && typeof at === 'number' && at > node.startedAt)
       this.#checkTime(node, line.time - at, this.#clock.now - at)

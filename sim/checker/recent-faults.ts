@@ -77,6 +77,7 @@ export class Troubles {
       case 'resume':
         this.#end('pause', fault.node.machine)
         break
+
       case 'cable':
         if (fault.isUp) this.#end('unplugged', fault.machine)
         else this.#add('unplugged', fault.machine, Number.POSITIVE_INFINITY)
@@ -85,12 +86,14 @@ export class Troubles {
         if (fault.isUp) this.#end('unplugged', EVERYWHERE)
         else this.#add('unplugged', EVERYWHERE, Number.POSITIVE_INFINITY)
         break
+
       case 'stall':
         this.#add('stall', pairOf(fault.from, fault.to), fault.untilAt)
         break
       case 'reset':
         this.#add('reset', pairOf(fault.from, fault.to))
         break
+
       case 'partition':
         this.#addPartition(fault.sides)
         break
@@ -101,6 +104,7 @@ export class Troubles {
             partition.until = this.#clock.now
         }
         break
+
       case 'machine': {
         // On WiFi, each step of a handshake waits until the radio wakes up, which can take seconds.
         const { powerSaveMs = 0 } = fault.settings as Partial<MachineSettings>
@@ -108,6 +112,7 @@ export class Troubles {
         else this.#add('power save', fault.machine, Number.POSITIVE_INFINITY)
         break
       }
+
       case 'links': {
         const { packetBytesMax, connectionBytesMax } = fault.settings as Partial<LinkSettings>
         if (fault.from !== EVERYWHERE) break
@@ -115,6 +120,7 @@ export class Troubles {
         else this.#add('jam', EVERYWHERE, Number.POSITIVE_INFINITY)
         break
       }
+
       case 'create':
       case 'wall':
         break

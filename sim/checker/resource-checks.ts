@@ -79,6 +79,7 @@ export class LimitChecks {
   connection({ type, connection, node: simulated, reason }: ConnectionRecord): void {
     const node = this.#nodes.get(simulated)
     if (node === undefined || type === 'accepted' || type === 'delayed') return
+
     const dials = this.#dialsOf(simulated)
     if (type !== 'dialled') {
       dials.open.delete(connection)
@@ -86,6 +87,7 @@ export class LimitChecks {
       if (reason.startsWith('connect EMFILE ')) this.#count(dials, reason.slice(15), -1)
       return
     }
+
     dials.open.add(connection)
     const { size } = dials.open
     if (size > DIALLING_MAX) {
@@ -95,6 +97,7 @@ export class LimitChecks {
         seen: `${size}`,
       })
     }
+
     // The limit per endpoint does not apply in hostile runs, because hostile programs invent many nodes at one endpoint.
     const count = this.#count(dials, reason, 1)
     if (count <= DIALS_MAX || this.#nodes.isHostile) return

@@ -145,6 +145,7 @@ export class SessionChecks {
       this.#report('I9', { node, peer, expected: 'cause stop during stop() only', seen })
       return
     }
+
     if (cause === 'limit' && this.#conditions.hasShortQueues) {
       this.#troubles.add('overflow', node.simulated, peer.simulated)
     }
@@ -153,6 +154,7 @@ export class SessionChecks {
       this.#report('I9', { node, peer, expected: 'a fault that explains the exit', seen })
     }
     if (peer.state === 'crashed') this.#checkLateness(node, peer, session)
+
     const hasStopped = peer.state === 'stopping' || peer.state === 'stopped'
     if (!hasStopped || session.at > peer.stoppingAt - NOTICED_MS) return
     const isLate = this.#clock.now > peer.endedAt + NOTICED_MS + 3 * this.#conditions.travelMs

@@ -174,6 +174,7 @@ export class Narrator implements HistoryObserver {
           uuid,
           headers: lyre?.headers ?? {},
         }
+
         // A node counts as gone until it starts. A hostile program has no node to start, so it is present at once.
         const condition = lyre === undefined ? 'here' : 'gone'
         return {
@@ -182,6 +183,7 @@ export class Narrator implements HistoryObserver {
           facts: { ...identity, condition, endpoint: '', groups: [] },
         }
       }
+
       case 'crash':
         return { kind: 'fault', text: 'crashes', facts: { condition: 'crashed' } }
       case 'pause':
@@ -202,6 +204,7 @@ export class Narrator implements HistoryObserver {
         const text = `The network separates ${one} from ${other}${fault.oneWay ? ', one way' : ''}`
         return begin({ key, text, sides: this.#idsOn(fault.sides), isPartition: true })
       }
+
       case 'heal': {
         const text =
           fault.sides === undefined ? 'A time without faults begins' : 'A separation ends'
@@ -211,6 +214,7 @@ export class Narrator implements HistoryObserver {
           ends: (fault.sides && this.#partitions.get(fault.sides)) ?? 'partition',
         }
       }
+
       case 'stall':
       case 'reset': {
         const { from: node, to: peer } = fault
@@ -220,8 +224,10 @@ export class Narrator implements HistoryObserver {
         const stall = { text: `${between} stall`, untilAt: fault.untilAt, sides }
         return { ...begin({ key: `stall ${node} ${peer}`, ...stall }), node, peer }
       }
+
       case 'links':
         return fault.from === '' ? this.#ofLinks(fault.settings) : this.#ofLink(fault)
+
       case 'cable':
       case 'switch': {
         const node = 'machine' in fault ? fault.machine : undefined
@@ -231,12 +237,14 @@ export class Narrator implements HistoryObserver {
         if (!fault.isUp) return { ...begin({ key, text: `${what} ${fault.subnet} is down` }), node }
         return { kind: 'change', text: `${what} ${fault.subnet} works again`, ends: key, node }
       }
+
       case 'wall':
         return {
           kind: 'fault',
           text: `The clock of ${this.#list([fault.machine])} jumps ${describeStep(fault.byMs)}`,
           node: fault.machine,
         }
+
       case 'machine': {
         const settings = Object.entries(fault.settings).map((entry) => entry.join('='))
         return {

@@ -51,6 +51,7 @@ export class Interceptor extends HostileProgram {
     const { random } = this
     const members = this.#members
     if (members.length === 0) return
+
     const target = random.pick(members)
     const { uuid, publicKey } = target
     switch (random.below(8)) {
@@ -121,11 +122,13 @@ export class Interceptor extends HostileProgram {
   #relay(near: Stream, target: HostileTarget): StreamHandlers {
     const fault = this.random.pick(RELAY_FAULTS)
     let countdown = this.random.below(PIECES_MAX)
+
     const pass = (bytes: Uint8Array, to: Stream, recording: Recording) => {
       // With fidelity `message`, connections deliver objects.
       if (!(bytes instanceof Uint8Array)) return
       const piece = bytes.slice()
       if (recording.length < PIECES_MAX) recording.push(bytes.slice())
+
       countdown--
       if (fault === 'withhold' && countdown < 0) return
       if (fault === 'damage' && countdown === 0) piece[0] = (piece[0] as number) ^ 1
@@ -133,10 +136,12 @@ export class Interceptor extends HostileProgram {
       if (fault === 'repeat' && countdown === 0) to.write(piece)
       if (fault === 'close' && countdown === 0) to.destroy()
     }
+
     const sent: Recording = []
     const answered: Recording = []
     keep(this.#dialled, sent, RECORDINGS_MAX)
     keep(this.#accepted, answered, RECORDINGS_MAX)
+
     this.closeOldestIfFull()
     const far: Stream = this.host.streams.connect(target, {
       open: () => {},
@@ -148,6 +153,7 @@ export class Interceptor extends HostileProgram {
       },
     })
     this.streams.add(far)
+
     return {
       open: () => {},
       receive: (bytes) => pass(bytes, far, sent),

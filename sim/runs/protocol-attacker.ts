@@ -107,6 +107,7 @@ export class Hostile extends HostileProgram {
     const joins = Array.from({ length: 300 }, (_, index) =>
       encodeZre({ type: 'join', group: `H${index}`, status: index & 0xff }, index + 2),
     )
+
     switch (kind) {
       case 8:
         return [encodeZre(hello, 1), encodeZre(whisper, 2), encodeZre(whisper, 4)]

@@ -44,6 +44,7 @@ export class RunNodes {
   ) {
     this.simulation = simulation
     this.#prepare = prepare
+
     const slots: NodeSlot[] = []
     for (let index = 0; index < count; index++) {
       const headers = { [SLOT_HEADER]: `${index}` }

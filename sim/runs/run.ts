@@ -197,10 +197,12 @@ export function planRun(options: RunOptions): Plan {
   refuseUnknownOptions('a run', options, RUN_OPTIONS)
   const { seed, nodes = 10, workload = 'book', faults = 'swarm', fidelity = 'wire' } = options
   const { ms = 600_000, calmMs = CALM_MS, log = workload === 'logs' ? 'info' : undefined } = options
+
   checkInteger('seed', seed, { min: 0, max: Number.MAX_SAFE_INTEGER })
   checkInteger('nodes', nodes, { min: 2, max: NODES_MAX })
   checkInteger('ms', ms, { min: 1_000, max: 1e12 })
   checkInteger('calmMs', calmMs, { min: 0, max: 1e12 })
+
   if (!Object.hasOwn(WORKLOADS, workload)) {
     const names = Object.keys(WORKLOADS).join(', ')
     throw new UsageError(`there is no workload ${workload}; the workloads are ${names}`)
@@ -212,11 +214,13 @@ export function planRun(options: RunOptions): Plan {
     const levels = Object.keys(LOG_LEVELS).join(', ')
     throw new UsageError(`log has to be one of ${levels}, not ${String(log)}`)
   }
+
   const random = new Random(seed).fork('plan')
   const stormMs = random.fork('rounds').between(20_000, 300_000)
   const share = random.fork('hostiles').between(1, 10) / 100
   const isSwarm = splitList(faults).includes('swarm')
   const { wifi = isSwarm ? drawWifi(random.fork('wifi'), { nodes, workload }) : 'none' } = options
+
   return {
     seed,
     nodes,
@@ -278,15 +282,18 @@ export function readRepro(json: unknown): Plan {
   if (typeof plan !== 'object' || plan === null || typeof plan.faults !== 'object') {
     throw new UsageError('this is not a repro file: it has no plan')
   }
+
   const { seed = -1, nodes = -1, workload = 'book', fidelity = 'wire', ms = -1, log } = plan
   const logged = log === undefined ? {} : { log }
   const sound = planRun({ seed, nodes, workload, fidelity, ms, faults: 'none', ...logged })
   const { stormMs = sound.stormMs, calmMs = CALM_MS, hostiles = 0 } = plan
+
   const faults: unknown = plan.faults
   checkFaults(faults)
   checkInteger('stormMs', stormMs, { min: 1, max: 1e12 })
   checkInteger('calmMs', calmMs, { min: 0, max: 1e12 })
   checkInteger('hostiles', hostiles, { min: 0, max: NODES_MAX })
+
   const read = {
     ...sound,
     ...planWifi(plan.wifi),
@@ -295,6 +302,7 @@ export function readRepro(json: unknown): Plan {
     hostiles,
     faults: { ...NO_FAULTS, ...faults },
   }
+
   const schedule: unknown = plan.schedule
   if (schedule === undefined) return read
   checkSchedule(schedule, machinesOf(nodes))
@@ -359,13 +367,16 @@ class RunInProgress {
     this.#workload = createWorkload(plan.workload, random.fork('workload'), (lyre) =>
       this.#ask(lyre),
     )
+
     // With several subnets there are no routers, so only nodes with several interfaces connect them.
     const routed = this.#workload.subnets.length === 1
     this.#simulation = new Simulation({ seed, fidelity, routed, wifi })
+
     const hasShortQueues = plan.workload === 'flap' || plan.workload === 'flood'
     const { trace, wire, moment } = this.#guardedCallbacks()
     this.#narrator = moment && new Narrator(moment)
     if (this.#narrator !== undefined) this.#simulation.observe(this.#narrator)
+
     const networks = this.#networks()
     const checkerOptions = {
       faults,
@@ -376,11 +387,13 @@ class RunInProgress {
       trace,
     }
     this.#checker = new Checker(this.#simulation, checkerOptions)
+
     this.#applicationFaults = new ApplicationFaults(this.#simulation, {
       faults,
       random: random.fork('habits'),
       blame: (node, about) => this.#checker.blame(node, about),
     })
+
     this.#runNodes = new RunNodes(this.#simulation, {
       count: nodes,
       subnets: this.#workload.subnets,
@@ -395,6 +408,7 @@ class RunInProgress {
       },
     })
     this.#collector = this.#createCollector()
+
     this.#target = new WorkloadTarget(this.#runNodes)
     this.#player = new FaultPlayer(this.#target, {
       played: (fault) => {
@@ -404,6 +418,7 @@ class RunInProgress {
       ...(plan.schedule === undefined && { aim: (fault) => this.#target.aim(fault) }),
     })
     this.#rounds = roundsOf(plan, { machines: machinesOf(nodes), random: random.fork('storm') })
+
     this.#hostiles = Array.from({ length: plan.hostiles }, (_, index) => {
       const machine = `hostile-${index}`
       const options = { machine, random: random.fork(machine) }

@@ -233,10 +233,12 @@ abstract class TalkingWorkload implements Workload {
       case 'exit':
         if (event.cause !== 'stop') this.whisper(slot, event.peer.uuid, random)
         break
+
       case 'whisper':
         if (this.runNodes === undefined || random.chance(0.5)) break
         this.whisper(slot, event.peer.uuid, random)
         break
+
       case 'shout': {
         if (this.runNodes === undefined) break
         const { peer, group, content } = event
@@ -247,6 +249,7 @@ abstract class TalkingWorkload implements Workload {
         if (hops > 0 && random.below(members) === 0) this.shout(slot, group, random, hops - 1)
         break
       }
+
       default:
         break
     }
@@ -272,6 +275,7 @@ class Book extends TalkingWorkload {
         if (slot.index % 2 === 0) runNodes.start(slot, { asNew: false })
       }
     }
+
     this.repeat('start or stop', 750, (random) => {
       const slot = random.pick(runNodes.slots)
       const asNew = random.chance(0.8)
@@ -280,6 +284,7 @@ class Book extends TalkingWorkload {
       if (slot.state === 'started') runNodes.stop(slot, lingerMs)
       else if (slot.state === 'stopped') runNodes.start(slot, { asNew })
     })
+
     // In a small network, each node changes its groups every second. A large network is limited to ten changes per second in total, because
     // joins would otherwise dominate the run.
     const gapMs = Math.max(1_000, 100 * runNodes.slots.length)
@@ -515,6 +520,7 @@ class Roam extends TalkingWorkload {
   protected act(runNodes: RunNodes): void {
     const { simulation } = runNodes
     for (const slot of runNodes.slots) runNodes.start(slot, { asNew: false })
+
     this.repeat('cable', 10_000, (random) => {
       const slot = runNodes.pick(random)
       const subnet = random.pick(this.subnets)
@@ -523,6 +529,7 @@ class Roam extends TalkingWorkload {
       runNodes.unplug(slot, subnet)
       this.later(runNodes, ms, () => runNodes.plug(slot, subnet))
     })
+
     this.repeat('address', 30_000, (random) => {
       const slot = runNodes.pick(random)
       const number = random.below(this.subnets.length)
@@ -532,16 +539,19 @@ class Roam extends TalkingWorkload {
       const from = addresses[number % addresses.length]
       if (from !== undefined) simulation.moveTo(slot.lyre, undefined, { from, reset })
     })
+
     this.repeat('lid', 30_000, (random) => {
       const slot = runNodes.pick(random)
       const ms = random.between(1_000, random.chance(0.5) ? 20_000 : 300_000)
       if (slot === undefined || !runNodes.sleep(slot, 'suspend')) return
       this.later(runNodes, ms, () => runNodes.wake(slot))
     })
+
     this.repeat('clock', 60_000, (random) => {
       const slot = random.pick(runNodes.slots)
       simulation.setWallClock(slot.lyre, random.between(-HOUR_MS, HOUR_MS))
     })
+
     this.shouts(500, GROUPS.slice(0, 3))
   }
 
@@ -563,6 +573,7 @@ class Logs extends Roam {
   protected override act(runNodes: RunNodes): void {
     const { simulation } = runNodes
     super.act(runNodes)
+
     this.repeat('records', 500, (random) => {
       const slot = runNodes.pick(random)
       const count = random.below(20) === 0 ? random.below(3 * LOG_RECORDS_MAX) : 1
@@ -571,6 +582,7 @@ class Logs extends Roam {
         slot?.lyre.log(level, 'x'.repeat(sizeOf(random)), { [LOGGED_AT]: simulation.now })
       }
     })
+
     this.repeat('job', 10_000, (random) => {
       const slot = runNodes.pick(random)
       if (slot === undefined) return
@@ -580,6 +592,7 @@ class Logs extends Roam {
         if (slot.state === 'stopped') runNodes.start(slot, { asNew: true })
       })
     })
+
     this.repeat('collector', 30_000, (random) => {
       const collector = simulation.nodes.find(({ logPort }) => logPort !== undefined)
       if (collector?.lyre === undefined) return

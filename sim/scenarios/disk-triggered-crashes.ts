@@ -65,13 +65,16 @@ export class CrashTriggers implements HistoryObserver {
   disk({ at, machine, call, paths, file }: DiskRecord): void {
     this.#due = undefined
     if (this.#counts.size === 0) return
+
     const words = `${call}(${paths})`
     const restedMs = at - (this.#madeAt.get(`${machine} ${words}`) ?? Number.NEGATIVE_INFINITY)
     this.#madeAt.set(`${machine} ${words}`, at)
+
     for (const [crash, count] of this.#counts) {
       const { diskCalls = 1, restedMs: restMs = 0, ...plain } = crash
       if (at < crash.at || !crash.machines.includes(machine)) continue
       if (count === 0 && restedMs < restMs) continue
+
       this.#counts.set(crash, count + 1)
       if (count + 1 >= diskCalls) {
         this.#counts.delete(crash)
@@ -84,6 +87,7 @@ export class CrashTriggers implements HistoryObserver {
           fire()
         }
       }
+
       // Count each call towards one crash only. Otherwise all crashes would hit the same moment.
       return
     }

@@ -82,6 +82,7 @@ function noticeAwait(promise: Promise<unknown>, work: Work): void {
       return next
     },
   })
+
   const noticing = (value: unknown): PropertyDescriptor => ({
     configurable: true,
     get() {
@@ -89,6 +90,7 @@ function noticeAwait(promise: Promise<unknown>, work: Work): void {
       return value
     },
   })
+
   const iterate = Reflect.get(promise, Symbol.asyncIterator)
   void Object.defineProperties(promise, {
     constructor: noticing(Promise),

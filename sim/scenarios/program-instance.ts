@@ -109,6 +109,7 @@ export class Copy implements ProgramCopy<unknown> {
     const { name, index, main } = this.settings
     const lyre = this.#createNode(kept)
     if (lyre === undefined) return
+
     const restarts = ++this.restarts
     const random = simulation.random.fork(`start ${restarts} of ${name}`)
     const realm = new Realm({ name, clock: lyre.clock, random, lyre }, handlers)
@@ -116,6 +117,7 @@ export class Copy implements ProgramCopy<unknown> {
     const current: CopyProcess = { lyre, record, realm, ended: new AbortController() }
     record.process.application = realm
     this.#current = current
+
     realm.enter(() => {
       const cancel = lyre.clock.schedule(LOAD_MS, () => this.#startNode(current))
       const returned = (state: unknown) => {
@@ -123,6 +125,7 @@ export class Copy implements ProgramCopy<unknown> {
         cancel()
         this.#startNode(current)
       }
+
       const { signal } = current.ended
       const state = main({ lyre, disk: lyre.disk, calm, name, index, restarts, signal })
       if (typeof (state as PromiseLike<unknown> | undefined)?.then !== 'function') returned(state)

@@ -126,6 +126,7 @@ export function planScenario(
     strict: true,
     capacity: true,
   })
+
   const { seed, capacity } = options
   const faults = options.faults ?? scenario.options.faults ?? SCENARIO_FAULTS
   if (typeof faults !== 'string') {
@@ -144,10 +145,12 @@ export function planScenario(
     ...planWifi(options.wifi ?? scenario.options.wifi),
     ...(strict === true && { strict }),
   }
+
   if (capacity !== undefined) {
     if (plan.wifi === undefined) throw new UsageError('--capacity needs a WiFi: add --wifi n')
     return { ...plan, calmMs: 0, capacity }
   }
+
   const { machines } = outside(() => new ScenarioRun(scenario, plan, {}))
   const random = new Random(seed).fork('plan')
   const timed = drawSchedule(readFaults(faults, random.fork('faults')), {
@@ -155,6 +158,7 @@ export function planScenario(
     random: random.fork('schedule'),
     ms: stormMs,
   })
+
   const drawn = addDiskTriggeredCrashes(timed, machines.names, random.fork('ambushes'))
 
   const mayFireEarly = ({ copies }: JobTimes): boolean =>
@@ -233,6 +237,7 @@ class ScenarioRun {
     checkDurations(plan)
     checkSchedule(plan.schedule)
     installVirtualGlobals()
+
     const { startMs, zone } = readTime(plan.time)
     const simulation = new Simulation({ seed: plan.seed, wifi: plan.wifi, startMs })
     const handlers = this.#handlers(zone, scenario.options.time !== undefined)
@@ -240,6 +245,7 @@ class ScenarioRun {
     this.#simulation = simulation
     this.#reporter = new Reporter(simulation, watch)
     simulation.observe(this.#crashLosses)
+
     const random = simulation.random.fork('scenario')
     const clock = trueClock(simulation, startMs)
     this.#realm = new Realm({ name: 'scenario', clock, random }, handlers)
@@ -247,6 +253,7 @@ class ScenarioRun {
       realm: this.#realm,
       workOf: (name) => this.#crashLosses.workOf(name),
     })
+
     const calm = () => simulation.now >= this.#calmAt
     const isUndisturbed = () => this.#played.length === 0 || calm()
     const blocked = () => outside(() => this.#crashTriggers?.fireNow())
@@ -254,8 +261,10 @@ class ScenarioRun {
     const outages = new Outages()
     const warn = (text: string): void => void this.#warnings.set(text, text)
     this.#shared = { simulation, admission, handlers, outages, warn, calm, isUndisturbed, blocked }
+
     this.#definition = new ScenarioDefinition(scenario, this.#shared, this.#realm, plan.capacity)
     this.machines = new Machines(this.copies)
+
     this.#startsAt = drawStarts(
       plan.capacity ? this.#definition.copies.size : 0,
       random.fork('starts'),
@@ -328,6 +337,7 @@ class ScenarioRun {
       await this.#definition.load()
       const { admission } = this.#shared
       if (admission.isWanted) await admission.install(this.machines.names)
+
       if (this.#plan.capacity !== undefined) await this.#playTrial()
       else for (const copy of this.copies) copy.start()
       await turn()

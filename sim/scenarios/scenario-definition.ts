@@ -35,6 +35,7 @@ export class ScenarioDefinition {
   constructor({ define }: Scenario, shared: SharedByCopies, realm: Realm, trial?: CapacityTrial) {
     this.#trial = trial
     this.#shared = shared
+
     let result: unknown
     try {
       result = realm.run(() => define(this.#tools()))
@@ -48,6 +49,7 @@ export class ScenarioDefinition {
       throw new UsageError(text, { cause: error })
     }
     this.#isComplete = true
+
     if (result instanceof Promise) {
       result.catch(() => {})
       throw new UsageError(
@@ -57,6 +59,7 @@ export class ScenarioDefinition {
     if (this.copies.size === 0) {
       throw new UsageError("the scenario has no program: add program('name', ({ lyre }) => ...)")
     }
+
     const programs = new Set([...this.copies.values()].map(({ settings }) => settings.program))
     if (trial !== undefined && !programs.has(trial.program)) {
       throw new UsageError(
@@ -89,6 +92,7 @@ export class ScenarioDefinition {
         if (startFailure !== undefined) return startFailure
         continue
       }
+
       const { name, status, startError, settings } = copy
       const { program } = settings
       const failure = { kind: 'error', check: `${program} starts`, program: name } as const
@@ -98,12 +102,14 @@ export class ScenarioDefinition {
           text: `the node of ${name} could not start: ${describeError(startError)}`,
         }
       }
+
       if (status !== 'starting' || !this.#watched.has(program)) continue
       const text =
         `${name} had still not returned after the recovery period, so checks of \`running\` did not see it. ` +
         'Let it return its state, and do its endless work without `await`'
       return { ...failure, text }
     }
+
     return broken
   }
 
@@ -144,6 +150,7 @@ export class ScenarioDefinition {
       early(kind, (name: string, test: unknown) => {
         if (this.#trial === undefined) this.checks.add(kind, name, test)
       })
+
     return {
       program: early('program', this.#add.bind(this)) as ScenarioTools['program'],
       project: early('project', this.#addProject.bind(this)),

@@ -102,6 +102,7 @@ function noticeOthers(replace: Replace): void {
       return result
     })
   }
+
   for (const name of ['generatePrime', 'generatePrimeSync', 'publicEncrypt', 'encapsulate']) {
     notice(crypto, name)
   }
@@ -110,6 +111,7 @@ function noticeOthers(replace: Replace): void {
   }
   notice(crypto, 'sign', ([, , key]) => signsRandomly(key))
   notice(crypto.Sign.prototype, 'Sign.sign', ([key]) => signsRandomly(key))
+
   const subtle = Object.getPrototypeOf(crypto.subtle) as object
   const isOneOf = (names: RegExp, algorithm: unknown) =>
     names.test(String(Object(algorithm).name ?? algorithm))

@@ -106,17 +106,20 @@ export class Internet {
     } catch (error) {
       return Promise.reject(error)
     }
+
     const handler = servers.find(([address]) => isBelow(request.url, address))?.[1]
     if (handler === undefined) {
       const [what, advice] = lacksServer(args)
       return this.#refuse(`${name} cannot be simulated: it ${what} at ${userSite()}. ${advice}`)
     }
+
     const fault = this.#faults.findLast(({ machines }) => machines.includes(name))
     const answer = new Promise<Response>((resolve, reject) => {
       // Prefer the caller's signal, because `request.signal` stops following it once the Request is garbage-collected.
       const signal = args[1]?.signal ?? request.signal
       const abort = (): unknown => realm.isOver || reject(signal.reason)
       signal.addEventListener('abort', abort)
+
       const arrive = (response: Response): void => {
         signal.removeEventListener('abort', abort)
         if (response.type === 'error') reject(withSite(networkError(fault), work.caller))
@@ -142,6 +145,7 @@ export class Internet {
       )
       this.#hits = [...others.slice(1 - HITS_MAX), hit]
     }
+
     return answer
   }
 

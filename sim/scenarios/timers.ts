@@ -174,9 +174,11 @@ export async function* ticks<Value>(
     dueCount++
     wake()
   }
+
   const abort = () => realm.isOver || wake()
   const timer = new Timeout(realm, 'interval', tick, ms)
   signal?.addEventListener('abort', abort, { once: true })
+
   try {
     while (!signal?.aborted) {
       if (dueCount === 0) {

@@ -38,6 +38,7 @@ let isInstalled = false
 export function installVirtualGlobals(): void {
   if (isInstalled) return
   isInstalled = true
+
   replaceTimers()
   replacePromisedTimers()
   trackNodeTimers()
@@ -54,6 +55,7 @@ export function installVirtualGlobals(): void {
     'fetch',
     (realm, args: FetchArguments, real) => realm.handlers.fetch(realm, fetch, args) ?? real(),
   )
+
   noticeRealWork()
   findCallersWith(() => {
     const realm = currentRealm()
@@ -64,6 +66,7 @@ export function installVirtualGlobals(): void {
     const realm = currentRealm()
     if (realm?.isOver === false) realm.handlers.begin(realm, ...work)
   })
+
   syncBuiltinESMExports()
 }
 
@@ -120,6 +123,7 @@ function replaceTimers(): void {
         return timer
       })
     }
+
     for (const key of ['clearTimeout', 'clearInterval', 'clearImmediate'] as const) {
       const real = owner[key] as (timer: unknown) => void
       Reflect.set(owner, key, (given: unknown) => {
@@ -129,6 +133,7 @@ function replaceTimers(): void {
       })
     }
   }
+
   replace(AbortSignal, 'timeout', (realm, [ms]: [number], real) => {
     if (!Number.isInteger(ms) || ms < 0) return real()
     const controller = new AbortController()
@@ -176,14 +181,17 @@ function replaceClocks(): void {
     },
   })
   RealDate.prototype.constructor = Date
+
   replace(performance, 'now', (realm) => read(realm, 'now'))
   replaceValue(performance, 'timeOrigin', ({ clock }) => clock.wall() - Math.floor(clock.now()))
+
   const nanoseconds = (realm: Realm) => BigInt(Math.round(read(realm, 'now') * 1_000)) * 1_000n
   replace(process.hrtime, 'bigint', nanoseconds)
   replace(process, 'hrtime', (realm, [[seconds, rest] = [0, 0]]: [[number, number]?]) => {
     const since = nanoseconds(realm) - BigInt(seconds) * 1_000_000_000n - BigInt(rest)
     return [Number(since / 1_000_000_000n), Number(since % 1_000_000_000n)]
   })
+
   replaceFormats()
   replace(os, 'uptime', (realm) => read(realm, 'uptime') / 1_000)
   replace(process, 'uptime', (realm) => (read(realm, 'now') - realm.beganAt) / 1_000)
@@ -246,6 +254,7 @@ function replaceRandomness(): void {
       ),
     )
   }
+
   replace(
     nodeCrypto,
     'randomFillSync',
@@ -258,6 +267,7 @@ function replaceRandomness(): void {
   replace(nodeCrypto, 'randomBytes', (realm, args, real) =>
     answer(realm, args, (given) => refill(realm, real(given))),
   )
+
   replace(nodeCrypto, 'randomInt', (realm, args, real) =>
     answer(realm, args, (given) => {
       real(given)
@@ -282,6 +292,7 @@ function replaceThreadWork(): void {
       return new Promise((resolve) => awaitWork(realm, work, () => resolve(work)))
     })
   }
+
   for (const owner of [zlib, nodeCrypto]) {
     // Each has a `Sync` variant, except sign() and verify(), which are synchronous without a callback.
     const isThreaded = (key: string) => `${key}Sync` in owner || key === 'sign' || key === 'verify'
@@ -290,6 +301,7 @@ function replaceThreadWork(): void {
       replace(owner, key, (realm, args, real) => {
         const callback = args.at(-1)
         if (typeof callback !== 'function') return real()
+
         let results: unknown[] = []
         let finish = () => {}
         const work = new Promise<void>((resolve) => {
@@ -299,6 +311,7 @@ function replaceThreadWork(): void {
           results = given
           finish()
         }
+
         outside(() => real([...args.slice(0, -1), keep]))
         const call = AsyncResource.bind(() => realm.enter(() => callback(...results)))
         return awaitWork(realm, work, call)
@@ -311,6 +324,7 @@ function replaceThreadWork(): void {
 function replaceProcess(): void {
   replaceValue(process, 'pid', ({ pid }) => pid)
   replace(os, 'hostname', ({ hostname }) => hostname)
+
   for (const [owner, key] of [
     [process, 'nextTick'],
     [globalThis, 'queueMicrotask'],
@@ -328,6 +342,7 @@ function replaceProcess(): void {
       return key === 'nextTick' && realm.ticks.add(guarded) ? undefined : real([guarded])
     })
   }
+
   for (const stream of [process.stdout, process.stderr]) {
     replace(stream, 'write', (realm, [chunk, ...rest]: [string | Uint8Array, ...unknown[]]) => {
       if (!realm.isOver) realm.handlers.print(realm, Buffer.from(chunk).toString())
@@ -336,17 +351,20 @@ function replaceProcess(): void {
       return true
     })
   }
+
   replace(process, 'exit', (realm, [code]: [number?]) => {
     const error = new Error(`process.exit(${code ?? ''}) was called`)
     realm.fail(error)
     throw error
   })
+
   // Intercepts emit() instead of adding a listener, because the test runner's listeners would also get the rejection and fail the test.
   replace(process, 'emit', (realm, [event, error], real) => {
     if (event === 'unhandledRejection') realm.fail(error)
     else if (event !== 'rejectionHandled') return real()
     return true
   })
+
   // A simulated process gets no signals, and its listeners would keep each run in memory. once() calls on().
   for (const key of ['on', 'addListener', 'prependListener']) replace(process, key, () => process)
 }

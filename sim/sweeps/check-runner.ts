@@ -29,14 +29,17 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
     throw new UsageError('a scenario cannot call check(); give it a file of its own')
   }
   checkOptions(options)
+
   const { jobs = CORES, budgetMs, hangMs, faults, stormMs, calmMs, repro = '.', signal } = options
   const scenario = pathOf(file)
   const totals = new Totals(seedsOf(options.seeds))
+
   const wifi = options.wifi !== undefined && {
     wifi: planWifi(options.wifi).wifi ?? ('none' as const),
   }
   const strict = options.strict !== undefined && { strict: options.strict }
   const settingsOf = (seed: number) => ({ seed, faults, stormMs, calmMs, ...wifi, ...strict })
+
   const report = new ScenarioReport({
     scenario,
     folder: repro,
@@ -45,6 +48,7 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
   })
   createReproFolder(repro)
   const junit = options.junit === undefined ? undefined : new JunitFile(options.junit, scenario)
+
   const stories: string[] = []
   const lanes = Math.min(jobs, totals.of)
   try {
@@ -64,6 +68,7 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
     junit?.end(totals, (error as Error).message)
     throw error
   }
+
   const isInterrupted = signal?.aborted === true
   junit?.end(totals, isInterrupted ? 'it was interrupted' : undefined)
   if (totals.ending !== 'passed') {
@@ -74,6 +79,7 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
     throw new Error([...stories, summary.join('\n')].join('\n\n'))
   }
   signal?.throwIfAborted()
+
   const { ran, sometimes, warnings, unreached, digest } = totals
   for (const warning of warnings) process.emitWarning(`${scenario}: ${warning}`)
   if (totals.hint !== undefined) process.stderr.write(`${scenario}: hint: ${totals.hint}\n`)

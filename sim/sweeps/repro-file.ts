@@ -105,11 +105,13 @@ export function readRun(
 ): SavedRun | undefined {
   const fields = Object(json)
   if (!('scenario' in fields || 'check' in fields)) return undefined
+
   const repro = readingRepro(file, () => checkRepro(fields))
   const wifi = readingRepro(file, () => planWifi(repro.wifi))
   const { scenario, check, digest, version, seed, stormMs, calmMs, schedule, time } = repro
   const project = givenProject ?? (repro.project && findSaved(file, 'project', repro.project))
   const alone = scenario === repro.project ? project : undefined
+
   return {
     scenario: given ?? alone ?? findSaved(file, 'scenario', scenario),
     ...(project !== undefined && { project }),

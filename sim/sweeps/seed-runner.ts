@@ -176,6 +176,7 @@ export class Lane {
       const failure = failureOf(played)
       return failure && { ...failure, verdict: played }
     }
+
     const { failure, runs, isMinimal } = await shrink(
       { schedule, failure: failed(verdict) as Failure & { readonly verdict: AnyVerdict } },
       async (fewer) => {
@@ -200,6 +201,7 @@ export class Lane {
         ...(progress && { progress }),
       },
     )
+
     return { verdict: failure.verdict, faultsBefore: schedule.length, runs, isMinimal }
   }
 

@@ -107,6 +107,7 @@ class Sweep {
     const { jobOf, twice = false } = this.#options
     const progress = () => this.#options.progress?.([...this.#shrinking])
     const { running, seeds } = this.#totals
+
     running.set(seed, undefined)
     const playing = lane.play(
       jobOf(seed),
@@ -118,11 +119,13 @@ class Sweep {
       },
       { twice: twice || (seed - seeds.first) % TWICE_GAP === 0, isLate: () => this.#isLate() },
     )
+
     const decision = this.#decide(playing, [...this.#decisions])
     this.#decisions.add(decision)
     const isExamined = await decision.finally(() => this.#decisions.delete(decision))
     let outcome = await playing
     if (outcome.type !== 'ended') return outcome
+
     if (isExamined) {
       this.#shrinking.add(seed)
       outcome = await lane.examine(outcome, {
@@ -133,6 +136,7 @@ class Sweep {
       })
       this.#shrinking.delete(seed)
     }
+
     if (endingOf(outcome) !== 'nondeterministic' || this.#isExplained) return outcome
     this.#isExplained = true
     return await lane.explain(outcome)

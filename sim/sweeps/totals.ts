@@ -61,15 +61,18 @@ export class Totals {
     this.ran++
     if (ending === 'passed') this.passed++
     this.#bad.get(ending)?.push(seed)
+
     this.#unhashed.set(seed, outcome.type === 'ended' ? `${seed} ${outcome.verdict.digest}\n` : '')
     for (; this.#unhashed.has(this.#hashedUpTo); this.#unhashed.delete(this.#hashedUpTo++)) {
       this.#hash.update(this.#unhashed.get(this.#hashedUpTo) ?? '')
     }
+
     if (outcome.type !== 'ended') return
     const { verdict, twin } = outcome
     if (twin !== undefined) this.twice++
     this.virtualMs += Math.round(1_000 * verdict.virtualSeconds)
     this.steps += verdict.steps
+
     if (isOfScenario(verdict)) {
       this.#timers.add(verdict.timers ?? [])
       this.hint ??= verdict.hint
@@ -81,6 +84,7 @@ export class Totals {
         if (this.warnings.size < WARNINGS_MAX) this.warnings.add(warning)
       }
     } else this.events += verdict.events
+
     const failure = failureOf(verdict)
     if (failure !== undefined) this.#seedsOfCheck(failure.check).push(seed)
   }

@@ -98,6 +98,7 @@ export class WorkerPool {
    */
   async open(): Promise<RunThread> {
     if (this.#isEnded) throw new ThreadEnded('it was interrupted')
+
     const compilers = this.#compilers
     const project = this.#options.project && realpathSync(this.#options.project)
 
@@ -120,12 +121,14 @@ export class WorkerPool {
       hangMs: this.#options.hangMs,
     })
     this.#threads.add(thread)
+
     try {
       await thread.loaded
       return thread
     } catch (error) {
       await thread.end()
       if (this.#isEnded || this.#scenario === undefined) throw error
+
       const isUnloadable = error instanceof ScenarioRefused && error.mayCompile
       if (isUnloadable && compilers.length > 1) {
         if (this.#compilers === compilers) this.#compilers = compilers.slice(1)

@@ -13,6 +13,7 @@ export async function stackOf(worker: Worker): Promise<string> {
     session.connect()
     const expression = 'Error.stackTraceLimit = 50, new Error().stack'
     const message = JSON.stringify({ id: 1, method: 'Runtime.evaluate', params: { expression } })
+
     let timer: NodeJS.Timeout | undefined
     const stack = await new Promise<string>((resolve) => {
       timer = setTimeout(resolve, ANSWER_MS, '')
@@ -28,6 +29,7 @@ export async function stackOf(worker: Worker): Promise<string> {
         if (error) resolve('')
       })
     })
+
     clearTimeout(timer)
     session.disconnect()
     return stack

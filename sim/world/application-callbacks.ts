@@ -6,6 +6,7 @@ import type { Process } from './network.ts'
 /** Wraps a host so that socket callbacks run in the context of the process's application, if any. Process.run() covers other callbacks. */
 export function withApplication(host: Host, process: Process): Host {
   const { datagrams, streams, multicastDns } = host
+
   const entering = <Handlers extends object>(handlers: Handlers, keys: (keyof Handlers)[]) => {
     const { application } = process
     if (application === undefined) return handlers
@@ -17,6 +18,7 @@ export function withApplication(host: Host, process: Process): Host {
     }
     return entered
   }
+
   const ofStream = (handlers: StreamHandlers) =>
     entering(handlers, ['open', 'receive', 'drain', 'close'])
   return {

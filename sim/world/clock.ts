@@ -136,11 +136,13 @@ export class VirtualClock {
     const ats = this.#ats
     const orders = this.#orders
     const entries = this.#entries
+
     const at = ats[size] as number
     const order = orders[size] as number
     const entry = entries[size]
     entries[size] = undefined
     if (size === 0) return
+
     let index = 0
     for (;;) {
       let child = 2 * index + 1
@@ -153,6 +155,7 @@ export class VirtualClock {
       entries[index] = entries[child]
       index = child
     }
+
     ats[index] = at
     orders[index] = order
     entries[index] = entry

@@ -74,6 +74,7 @@ export class VirtualSocket implements DatagramSocket, OpenSocket {
   send(bytes: Uint8Array, to: Address): void {
     const { process } = this
     if (!this.#isOpen || process.state === 'crashed') return
+
     const { machine, network } = process
     const isBroadcast =
       to.address.endsWith('.255.255') ||
@@ -92,11 +93,13 @@ export class VirtualSocket implements DatagramSocket, OpenSocket {
         this.#fail(`ENETUNREACH: the cable of ${card.name} is unplugged`)
         return
       }
+
       const bound = this.address === '0.0.0.0' ? card.address : this.address
       const address = isLocal ? '127.0.0.1' : bound
       const from = { address, port: this.port }
       const flight = new DatagramInFlight(this, { bytes: bytes.slice(), from, to, card })
       network.history.datagram('sent', flight)
+
       if (isMulticast) flight.toItself()
       else if (!isBroadcast) flight.toOne()
       else if (isLocal) flight.toItself()
@@ -303,6 +306,7 @@ class DatagramInFlight implements ClockEntry {
       this.drop(undefined, 'no cable')
       return
     }
+
     if (this.#receiver !== undefined) {
       // A unicast datagram goes only to the socket that was bound last.
       const isMulticast = address === this.socket.multicast
@@ -318,6 +322,7 @@ class DatagramInFlight implements ClockEntry {
       for (const socket of all) this.#arrive(socket)
       return
     }
+
     const { network } = this.socket.process
     for (const socket of this.#subnet.listeners.get(port) ?? []) {
       const { machine } = socket.process
@@ -388,6 +393,7 @@ class DatagramInFlight implements ClockEntry {
       this.drop(node, 'broadcast')
       return
     }
+
     const { faults } = path
     const doubles = faults.doubles()
     const loses = faults.loses(network.clock.nowUs)
@@ -397,12 +403,14 @@ class DatagramInFlight implements ClockEntry {
       this.drop(node, loses)
       return
     }
+
     let flight: DatagramInFlight = this
     if (damaged !== undefined) {
       const { from, to, card } = this
       flight = new DatagramInFlight(this.socket, { bytes: damaged, from, to, card }, this.datagram)
       network.history.damaged(damaged)
     }
+
     if (lateUs > 0) flight.#later(socket, lateUs)
     else socket.receive(flight)
     if (doubles) flight.#later(socket, 1 + path.delayUs())

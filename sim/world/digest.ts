@@ -74,6 +74,7 @@ export class HistoryDigest {
     let names = this.#names.get(kind)
     const known = names?.get(rest)
     if (known !== undefined) return known
+
     if (this.#nameCount >= NAMES_MAX) {
       this.#names.clear()
       this.#nameCount = 0
@@ -83,8 +84,10 @@ export class HistoryDigest {
       names = new Map()
       this.#names.set(kind, names)
     }
+
     const number = this.#nameCount++
     names.set(rest, number)
+
     const text = kind === '' ? rest : `${kind} ${rest}`
     const units = new Uint8Array(2 * text.length)
     for (let index = 0; index < text.length; index++) {
@@ -92,6 +95,7 @@ export class HistoryDigest {
       units[2 * index] = unit >> 8
       units[2 * index + 1] = unit
     }
+
     this.add(this.#atUs, 0xfffe, number)
     this.addBytes(units)
     return number

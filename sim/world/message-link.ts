@@ -348,6 +348,7 @@ function bytesOf(message: ZreMessage): number {
         bytes += 5 + key.length + (message.headers[key] as string).length
       }
       break
+
     case 'shout':
       bytes += 1 + message.group.length
       for (const frame of message.content) bytes += FRAME_BYTES + frame.length
@@ -355,6 +356,7 @@ function bytesOf(message: ZreMessage): number {
     case 'whisper':
       for (const frame of message.content) bytes += FRAME_BYTES + frame.length
       break
+
     case 'join':
     case 'leave':
       bytes += 2 + message.group.length
@@ -362,5 +364,6 @@ function bytesOf(message: ZreMessage): number {
     default:
       break
   }
+
   return bytes
 }

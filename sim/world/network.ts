@@ -398,6 +398,7 @@ export class SimulatedNetwork {
       if (subnets === undefined || there === wanted.join(' and ')) return known
       throw new UsageError(`machine ${name} is on subnet ${there}, not ${wanted.join(' and ')}`)
     }
+
     const isListed = Array.isArray(wanted) && wanted.every((subnet) => typeof subnet === 'string')
     const isSound = isListed && new Set(wanted).size === wanted.length
     if (!isSound || wanted.length === 0 || wanted.length > CARDS_MAX) {
@@ -406,10 +407,12 @@ export class SimulatedNetwork {
     if (this.machines.length >= MACHINES_MAX) {
       throw new UsageError(`a simulation can have at most ${MACHINES_MAX} machines`)
     }
+
     const cards = wanted.map((subnetName, number) => {
       const subnet = this.#subnet(subnetName)
       return new Card(`eth${number}`, subnet, this.#freeAddress(subnet))
     })
+
     const index = this.machines.length
     const unnamed = name ?? `machine-${index + 1}`
     const random = this.#random.fork(`machine ${unnamed}`)
@@ -419,6 +422,7 @@ export class SimulatedNetwork {
       random,
       new MachineClock(this.#startMs),
     )
+
     this.machines.push(machine)
     this.#byName.set(unnamed, machine)
     for (const card of cards) this.#byAddress.set(card.address, { machine, card })

@@ -378,6 +378,7 @@ export class End implements ClockEntry, Stream {
     for (let chunk = this.#backlog; chunk !== undefined; chunk = this.#backlog) {
       const freeBytes = windowBytes - this.#unackedBytes
       if (freeBytes <= 0) return
+
       let { load, bytes } = chunk
       let isWhole = true
       if (load instanceof Uint8Array) {
@@ -389,12 +390,14 @@ export class End implements ClockEntry, Stream {
         load = this.process.network.slab.copy(load, start, start + bytes)
         this.process.network.history.octets('written', this, load as Uint8Array)
       }
+
       if (isWhole) this.#backlog = chunk.next
       if (this.#backlog === undefined) this.#backlogLast = undefined
       this.backlogBytes -= bytes
       this.#unackedBytes += bytes
       this.#launch('load', load, bytes)
     }
+
     if (this.#state === 'ending') this.#launch('end', undefined, 0)
     if (!this.#hasGrown) return
     this.#hasGrown = false
@@ -411,6 +414,7 @@ export class End implements ClockEntry, Stream {
       this.#abort(`ECONNREFUSED: nobody listens at ${this.#to.address}:${this.#to.port}`)
       return
     }
+
     const path = network.path(target, machine)
     const back = { path, near: this.#far, far: this.#near, isDead: false }
     const end = new End(server.process, { connection: this.connection, to: this.#to }, back)
@@ -420,8 +424,10 @@ export class End implements ClockEntry, Stream {
     end.remoteAddress = this.#to.address.startsWith('127.') ? '127.0.0.1' : this.localAddress
     this.#other = end
     if (end.#flow !== undefined) this.#flow?.pair(end.#flow)
+
     network.history.connection('accepted', end)
     end.#launch('accept', undefined, 0)
+
     if (server.process.state === 'asleep') server.waiting.add(end)
     server.process.run(() => {
       server.waiting.delete(end)
@@ -511,6 +517,7 @@ export class End implements ClockEntry, Stream {
         this.#handlers?.open()
         if (this.#backlog !== undefined) this.#send()
         break
+
       case 'load': {
         const load = chunk.load as Payload
         if (load instanceof Uint8Array) network.history.octets('delivered', other, load)
@@ -520,6 +527,7 @@ export class End implements ClockEntry, Stream {
         this.#handlers?.receive(load, chunk.bytes)
         break
       }
+
       case 'end':
         this.#finish()
         break

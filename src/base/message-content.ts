@@ -35,6 +35,7 @@ export function framesOf(content: Content, limits: ContentLimits): Frames {
       `content has ${parts.length} frames, but limits.messageFramesMax allows ${messageFramesMax - 1}`,
     )
   }
+
   let bytes = HEADER_BYTES_MAX
   const frames = parts.map((part: unknown) => {
     const frame = typeof part === 'string' ? utf8(part) : uint8Array(part)
@@ -48,6 +49,7 @@ export function framesOf(content: Content, limits: ContentLimits): Frames {
       `a message of ${bytes} bytes is too large: limits.messageBytesMax is ${messageBytesMax}`,
     )
   }
+
   return frames
 }
 

@@ -59,11 +59,13 @@ export class Waiters {
   ): Promise<Found> {
     checkSignal(signal)?.throwIfAborted()
     checkTimeout(timeoutMs)
+
     const found = poll()
     if (found !== undefined) {
       this.#woke()
       return Promise.resolve(found)
     }
+
     const origin = site ?? captureSite()
     return new Promise((resolve, reject) => {
       const timer = this.#clock.timer(() => waiter.attempt() || waiter.fail(late()))
@@ -74,10 +76,12 @@ export class Waiters {
         ended?.()
         this.#woke()
       }
+
       const stopListening = onAbort(signal, () => {
         settled()
         reject(signal?.reason)
       })
+
       const waiter: Waiter = {
         attempt: () => {
           const found = poll()
@@ -91,6 +95,7 @@ export class Waiters {
           reject(withSite(typeof error === 'string' ? new TimeoutError(error) : error, origin))
         },
       }
+
       this.#waiters.add(waiter)
       timer.set(this.#clock.now() + timeoutMs)
     })

@@ -131,6 +131,7 @@ export class AddressWatcher {
     const abort = () => this.abandon(signal?.reason)
     signal?.addEventListener('abort', abort)
     if (signal?.aborted) abort()
+
     try {
       for (let count = 0; ; count++) {
         try {
@@ -147,6 +148,7 @@ export class AddressWatcher {
             warnOf('no-interface', 'the node joins the network when an interface comes up')
             return OFFLINE
           }
+
           if (this.#abandoned !== undefined) throw this.#abandoned.reason
           if (count === 0) warnOf('interface-awaited', 'the node waits for it')
           await this.#pause()
@@ -217,12 +219,14 @@ export class AddressWatcher {
   async follow(): Promise<Move> {
     const interfaces = this.#list()
     const before = this.addressState
+
     let isBack = false
     for (const address of this.#gone.keys()) {
       if (!interfaces.some((found) => found.address === address)) continue
       isBack = true
       this.#gone.delete(address)
     }
+
     for (const { chosen } of before.places) {
       // A socket at a link-local address is tied to the interface index, so it has to be reopened if that changes.
       const now = interfaces.find(({ address }) => address === chosen.address)
@@ -230,6 +234,7 @@ export class AddressWatcher {
       isBack = true
       this.#inboxes.leave(chosen.address)
     }
+
     let failure = ''
     try {
       this.#situation = await this.#listen(this.#choose(interfaces, before.places), interfaces)
@@ -238,6 +243,7 @@ export class AddressWatcher {
       failure = error.message
       this.#isPartial = error instanceof NetworkError
     }
+
     this.#leave(before.places, interfaces)
     return { isElsewhere: !isSamePlace(before, this.addressState), isBack, failure }
   }
@@ -288,6 +294,7 @@ export class AddressWatcher {
     const homes: OwnEndpoint[] = []
     const failed: SkippedInterface[] = []
     let failure: unknown
+
     for (const found of chosen) {
       const { name, address } = found
       try {
@@ -301,8 +308,10 @@ export class AddressWatcher {
         failed.push({ name, address, code: 'cannot-listen', reason: error.message })
       }
     }
+
     const [home] = homes
     if (home === undefined) throw failure
+
     // A new address may not be usable at once, so the next check tries again.
     this.#isPartial = failed.length > 0
     const choice = { chosen: places.map((place) => place.chosen), skipped: [...skipped, ...failed] }
@@ -315,6 +324,7 @@ export class AddressWatcher {
   #leave(before: readonly Place[], interfaces: readonly NetworkInterface[]): void {
     const now = this.#host.clock.now()
     const { places } = this.addressState
+
     for (const { chosen } of before) {
       const { address } = chosen
       if (interfaces.some((found) => found.address === address)) {
@@ -329,6 +339,7 @@ export class AddressWatcher {
         this.#gone.set(address, now)
       }
     }
+
     for (const [address, since] of [...this.#gone]) {
       if (now - since < GRACE_MS) continue
       // The node has no other address, so it keeps the lost address until a new one replaces it.

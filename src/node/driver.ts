@@ -100,6 +100,7 @@ export class Driver {
     this.#started = started
     this.#checked = checked
     this.#lastNow = Number.NEGATIVE_INFINITY
+
     this.#parts = new NodeParts(node, {
       now: () => this.now(),
       run: () => this.run(),
@@ -116,6 +117,7 @@ export class Driver {
       settle: () => waiters.settle(),
       write: () => this.#session?.mesh.flush(),
     })
+
     this.shutdown = new Shutdown(this.#parts.list, {
       harmony: node.harmony,
       waiters,
@@ -192,6 +194,7 @@ export class Driver {
     const { mesh, watcher } = this.#session ?? {}
     const { peers, messages, dials, arrivals, counters } = harmony.diagnostics(this.now())
     const { connections, counters: meshCounters } = mesh?.diagnostics() ?? { connections: 0 }
+
     return {
       uuid,
       name,
@@ -248,10 +251,12 @@ export class Driver {
 
   async #open(call: StartCall): Promise<void> {
     if (this.#session !== undefined) return
+
     this.#phase = 'starting'
     const { host, harmony, settings } = this.#node
     const { list } = this.#parts
     let mesh: Links | undefined
+
     try {
       for (const part of list) await part.prepare?.()
       mesh = this.#createMesh()
@@ -260,10 +265,12 @@ export class Driver {
       if (this.#stopCount > 0) watcher.abandon(stopped())
       const addressState = await watcher.open(call.signal, (warning) => this.#warn(warning))
       this.#opening = undefined
+
       const timer = new NodeTimer(host.clock, (lateMs) => this.#handleTimeout(lateMs))
       this.#startHarmony(addressState)
       this.#session = { mesh, watcher, timer }
       for (const part of list) await part.start?.(addressState)
+
       this.#phase = 'started'
       this.#hooks?.handleAction({ type: 'start' })
       this.#partsAt = this.#parts.pollTimeout()
@@ -275,12 +282,14 @@ export class Driver {
       this.run()
       this.#phase = 'stopped'
       if (this.#lastStart === call) this.#lastStart = undefined
+
       await Promise.all([mesh?.stop(0), ...list.map((part) => part.leave?.())])
       harmony.finish()
       await this.shutdown.stopAll(0)
       for (const part of list) part.handleFailure?.(error)
       throw error
     }
+
     this.#started()
   }
 
@@ -357,12 +366,14 @@ export class Driver {
       case 'roll':
         mesh?.roll(effect.connection, effect.command)
         break
+
       case 'dial': {
         const { connection, endpoint, continues } = effect
         this.#dispatchLink(connection, { type: 'dial', endpoint })
         mesh?.dial(connection, endpoint, continues)
         break
       }
+
       case 'close':
         this.#dispatchLink(effect.connection, { type: 'closed', reason: effect.reason })
         mesh?.close(effect.connection)

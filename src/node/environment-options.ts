@@ -38,10 +38,12 @@ export function withVariables(
       throw new UsageError(`the variable ${name} has the value '${text}': ${message}`)
     }
   }
+
   const isOpen = take('LYRE_OPEN', parseSwitch)
   let options = copyNodeOptions(given)
   // An option such as `remember` may be invalid until a variable is applied, so a variable is blamed only for an error that it causes.
   let fault = faultOf(options)
+
   const rows = Object.values<TextOption>(TEXT_OPTIONS)
   if (options.name === undefined)
     rows.unshift({ ...TEXT_OPTIONS.name, variable: DEFAULT_NAME_VARIABLE })
@@ -55,6 +57,7 @@ export function withVariables(
       if (fault !== undefined && before === undefined) throw fault
     })
   }
+
   if (isOpen) return options
   const networkKey = options.networkKey ?? userKey()
   if (networkKey === undefined) refuseStrayKey(variables)

@@ -286,10 +286,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
       this.#node.hooks && hooksOfSibling(this.#node.hooks),
       stableIdOf(options),
     )
+
     this.#node.siblings ??= new Siblings({
       isStarted: () => this.#driver.phase === 'started',
       addresses: () => [this, ...this.peers()],
     })
+
     const node: SiblingNode = {
       uuid: sibling.uuid,
       clock: sibling.host.clock,
@@ -301,6 +303,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       },
       stop: (linger) => sibling.stop(linger),
     }
+
     sibling.#family = { siblings: this.#node.siblings, node }
     return sibling
   }
@@ -615,10 +618,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
       signal: true,
       timeoutMs: true,
     })
+
     const { group, signal, timeoutMs = Number.POSITIVE_INFINITY } = options
     if (!Number.isInteger(count) || count < 0) {
       throw new UsageError(`count has to be an integer from 0, not ${String(count)}`)
     }
+
     const find = () =>
       this.#harmony.peerCount(group) >= count ? this.#harmony.peers(group) : undefined
     const site = captureSite()

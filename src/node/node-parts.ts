@@ -50,6 +50,7 @@ export class NodeParts {
   constructor(node: NodeContext, handlers: NodePartsHandlers) {
     const { host, uuid, identity, membership, harmony, settings, problems } = node
     const { trace, wire } = settings
+
     const outsiders = new OutsiderWarning(node, handlers)
     this.discoveries = new Discoveries(node, {
       ...handlers,
@@ -58,12 +59,14 @@ export class NodeParts {
     this.log = createLog(node, handlers, this.meter)
     this.wire = wire && new WireReporter(host.clock, { uuid, harmony }, guarded(host, wire))
     identity?.reportTo(handlers.warn, problems)
+
     this.status = new Status(node, handlers.clock, handlers)
     const missing = new MissingPeers(problems, harmony, {
       ...settings,
       name: node.name,
       isRevoked: (device) => membership.gate?.isRevoked(device) ?? false,
     })
+
     const list = [
       // Membership comes first, because the other parts use it.
       membership,
@@ -119,6 +122,7 @@ function createLog(
     epoch: identity?.epoch,
     header: channelHeader === undefined ? header : undefined,
   }
+
   return new Observer(
     host,
     { ...settings.log, ...node, recordsMax, bytesMax, membership },

@@ -36,9 +36,11 @@ export function repeat(
   if (typeof round !== 'function') throw new UsageError('every() takes milliseconds and a function')
   if (signal?.aborted) return Promise.resolve()
   checkSignal(signal)
+
   const ending = new AbortController()
   const end = () => ending.abort()
   const unlisten = onAbort(signal, end)
+
   let isInRound = false
   const watched: Round = async (context) => {
     isInRound = true
@@ -48,6 +50,7 @@ export function repeat(
       isInRound = false
     }
   }
+
   const leave = joinStopOfRun(node, {
     endLoop() {
       end()
@@ -55,6 +58,7 @@ export function repeat(
     },
     end,
   })
+
   const running: Promise<void> = run(node, { ms, subject: name }, watched, ending.signal).finally(
     () => {
       unlisten()
@@ -73,6 +77,7 @@ async function run(
   const { clock } = node
   const rounds = { schedule: watchedTimers((delayMs, next) => clock.schedule(delayMs, next), ms) }
   const warnings = new Warnings(node)
+
   let longestMs = ms
   let hasSucceeded = false
   let hasTakenSignal = false
@@ -82,6 +87,7 @@ async function run(
       return signal
     },
   }
+
   // A round such as saveFeed() is meant to run until its signal is aborted, so it is not stuck. The loop only restarts it after an error.
   const runsOn = (): boolean => hasTakenSignal && !hasSucceeded
   const stuck = new ResettableTimer(clock, () => {
@@ -92,10 +98,12 @@ async function run(
     const text = `a round of ${subject} has not ended, so its loop stands still: give each wait in it a time limit`
     warnings.raise('round-stuck', text, { subject })
   })
+
   const unlisten = onAbort(signal, () => {
     stuck.close()
     warnings.close()
   })
+
   while (!signal.aborted) {
     const beganAt = clock.now()
     stuck.set(beganAt + Math.max(STUCK_MS_MIN, STUCK_FACTOR * longestMs))
@@ -109,10 +117,12 @@ async function run(
       const options = { subject, topic: '', error, afterMs: FAILING_MS }
       if (!signal.aborted) warnings.raise('round-failed', textOf(error, subject), options)
     }
+
     stuck.clear()
     if (!runsOn()) longestMs = Math.max(longestMs, clock.now() - beganAt)
     if (!signal.aborted) await pause(rounds, Math.max(0, beganAt + ms - clock.now()), signal)
   }
+
   unlisten()
 }
 

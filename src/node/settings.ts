@@ -113,13 +113,16 @@ export function resolveOptions(given: LyreOptions, stableId?: string): Settings 
       `mailboxPort has to be a port or { from, to }, such as { from: 49152, to: 49160 }, not ${shown(mailboxPort, 'number')}`,
     )
   }
+
   const ports =
     typeof mailboxPort === 'object' ? mailboxPort : { from: mailboxPort, to: mailboxPort }
   const portMin = options.mailboxPort === undefined ? 0 : 1
   const from = checkInteger('mailboxPort', ports.from, { min: portMin, max: 65_535 })
   warnOfUnknownOptions(undefined, 'mailboxPort', ports, { from: true, to: true })
+
   const timeouts = resolveTimeouts(options)
   checkType('handleSignals', options.handleSignals, 'boolean')
+
   return {
     name: options.name === undefined ? undefined : checkText('name', options.name),
     headers: resolveHeaders(options, stableId),
@@ -243,6 +246,7 @@ function resolveHeaders(
   if (entries.length > headersMax) {
     throw new UsageError(`headers has ${entries.length} entries, but at most ${headersMax} fit`)
   }
+
   for (const [key, value] of entries) {
     if (key === '') throw new UsageError('a key of headers is empty')
     if (/^x-lyre-/i.test(key)) {
@@ -257,6 +261,7 @@ function resolveHeaders(
     }
     headers[key] = value
   }
+
   // If two nodes have the same stable id and start count, peers probe whether the earlier one is still alive (harmony.md 9.2).
   if (stableId !== undefined)
     Object.assign(headers, { [ID_HEADER]: stableId, [INCARNATION_HEADER]: '1' })

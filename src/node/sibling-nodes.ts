@@ -169,6 +169,7 @@ export function optionsOfSibling(
   if (typeof lightweight !== 'boolean') {
     throw new UsageError(`lightweight has to be a boolean, not ${String(lightweight)}`)
   }
+
   const { interfaces, ipv6, beaconPort, beaconIntervalMs, mailboxPorts } = parent
   const { evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs, limits } = parent
   return {

@@ -26,6 +26,7 @@ export function createSocketNode(lyre: PublicNode, parts: SocketNodeParts): Sock
   const warnings = new Warnings(lyre)
   const addresses = () => homes()?.flatMap(({ endpoint }) => hostOf(endpoint) ?? [])
   const rights = Rights.of(lyre)
+
   // The handshake proves the device, not the uuid. Each side checks the rights of both, so that both can name the missing rule.
   const termsOf = (name: string, own: 'bind' | 'connect', other: 'bind' | 'connect'): Terms => ({
     permits(device) {
@@ -33,6 +34,7 @@ export function createSocketNode(lyre: PublicNode, parts: SocketNodeParts): Sock
       return refusals.every((refusal) => refusal === undefined)
     },
   })
+
   let problemCount = 0
   return {
     uuid,

@@ -100,9 +100,11 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     this.#storage = storage
     this.#path = options.path
     this.#folder = storage.folder(options.path)
+
     const { id, uuid } = this.#findIdentity(options.fresh)
     this.id = id
     this.uuid = uuid
+
     this.#savedCount = this.#readOptional(STARTS, asCount) ?? 0
     this.#incarnation = this.#savedCount
     if (options.keepUuid)
@@ -110,6 +112,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
         Math.floor(storage.date()),
         (this.#readOptional(STARTS, asEpoch) ?? -1) + 1,
       )
+
     if (options.remember) {
       const peers = this.#readOptional(PEERS, asPeers) ?? []
       this.#peers = new RecentMap(PEERS_MAX)

@@ -28,11 +28,13 @@ export async function awaitSync(
   { timeoutMs, ...limits }: WaitLimits,
 ): Promise<Synced> {
   checkSignal(limits.signal)?.throwIfAborted()
+
   const begunAt = driver.now()
   const endAt = begunAt + timeoutMs
   const sync = harmony.sync({ ...options, timeoutMs }, begunAt)
   let result: Synced | undefined
   let isDue = false
+
   // Each step runs in a later turn of the event loop, so that libraries have first sent their reactions to an event.
   const timer = clock.timer(() => {
     const now = driver.now()
@@ -43,15 +45,18 @@ export async function awaitSync(
     driver.run()
     if (result !== undefined) waiters.settle()
   })
+
   const poll = (): Synced | undefined => {
     if (!isDue && result === undefined) timer.set(clock.now())
     isDue = true
     return result
   }
+
   const ended = (): void => {
     timer.set(NEVER)
     sync.close()
   }
+
   return waiters.wait({ ...limits, timeoutMs: NEVER }, { poll, late: () => '', ended })
 }
 
@@ -73,11 +78,13 @@ export async function awaitStart(
 ): Promise<number> {
   const beganAt = clock.now()
   let leftMs = timeoutMs
+
   while (leftMs > START_WAIT_MS) {
     const state = driver.phase
     const startCount = driver.startCount
     const isStopped = state === 'stopped'
     if (!isStopped && state !== 'starting') break
+
     await waiters.wait(
       { signal, timeoutMs: isStopped ? START_WAIT_MS : leftMs, site },
       {
@@ -94,5 +101,6 @@ export async function awaitStart(
     )
     leftMs = Math.max(0, timeoutMs - (clock.now() - beganAt))
   }
+
   return leftMs
 }

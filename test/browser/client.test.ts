@@ -38,11 +38,13 @@ t.test('a tab has messages, values and errors like a program', async (t) => {
   const { ada } = site
   ada.lyre.set('raw', Uint8Array.of(255))
   const page = await joinTab(site)
+
   await page.evaluate(() => lyre.whisper('ada', ['é', Uint8Array.of(255, 0)]))
   const { peer, content } = await ada.next('whisper', 'tab')
   ada.lyre.whisper(peer, content)
   await until(page, () => heard.some(({ content }) => content?.join(' ') === '195,169 255,0'))
   await until(page, () => lyre.values('raw')[0]?.value[0] === 255)
+
   await page.evaluate(() =>
     lyre.set('tilt', {
       secret: 7,
@@ -52,6 +54,7 @@ t.test('a tab has messages, values and errors like a program', async (t) => {
     }),
   )
   t.match(await ada.next('value', 'tab'), { key: 'tilt', value: { x: 1 } })
+
   const errors = await page.evaluate(() => {
     const wrong = [
       lyre.join(''),
@@ -66,6 +69,7 @@ t.test('a tab has messages, values and errors like a program', async (t) => {
     )
   })
   t.same(errors, Array(6).fill(true))
+
   await page.evaluate(() => Promise.all([lyre.whisper('ada', 'bye'), lyre.stop()]))
   t.equal(text((await ada.next('whisper')).content), 'bye')
   t.match(await ada.next('exit', 'tab'), { cause: 'goodbye' })
@@ -74,6 +78,7 @@ t.test('a tab has messages, values and errors like a program', async (t) => {
 t.test('a tab calls and serves, with bytes, streams and errors', async (t) => {
   const site = await openSite(t, OPTIONS)
   const page = await joinTab(site)
+
   // Both functions run in Node.js and in the tab.
   const provide = (api, lyre) => {
     let end: unknown
@@ -93,6 +98,7 @@ t.test('a tab calls and serves, with bytes, streams and errors', async (t) => {
       },
     })
   }
+
   const consume = async (api, lyre) => {
     const box = api.use(lyre, api.service('box'), { findMs: 30_000 })
     const { data, from } = await box.echo([Uint8Array.of(7)])
@@ -106,12 +112,15 @@ t.test('a tab calls and serves, with bytes, streams and errors', async (t) => {
     )
     return [from, data[0] instanceof Uint8Array, sum, await box.ended(), ...codes]
   }
+
   const inNode = { serve, service, use }
   provide(inNode, site.ada.lyre)
   await page.evaluate(`(${provide})(api, lyre)`)
+
   const results = [true, 5_050, true, 'empty', 'method']
   t.same(await page.evaluate(`(${consume})(api, lyre)`), ['tab', ...results])
   t.same(await consume(inNode, site.ada.lyre), ['ada', ...results])
+
   const reply = await page.evaluate(async () => {
     for await (const { peer, error } of api.all(lyre, api.service('box')).fail())
       return `${peer.name} ${error}`
@@ -122,6 +131,7 @@ t.test('a tab calls and serves, with bytes, streams and errors', async (t) => {
 t.test('a tab calls and serves a service of defineService()', async (t) => {
   const site = await openSite(t, OPTIONS)
   const page = await joinTab(site)
+
   // Both functions run in Node.js and in the tab.
   const provide = (api, lyre) => {
     const [order, errors] = [[], []]
@@ -138,6 +148,7 @@ t.test('a tab calls and serves a service of defineService()', async (t) => {
     }
     api.serve(lyre, box, handlers, { onError: (_, { method }) => errors.push(method) })
   }
+
   const consume = async (api, lyre) => {
     const box = api.use(lyre, api.defineService('box'), { findMs: 30_000, timeoutMs: Infinity })
     const { args, from } = await box.echo(undefined, new Date(5), Int16Array.of(-2))
@@ -147,9 +158,11 @@ t.test('a tab calls and serves a service of defineService()', async (t) => {
     const { message, reason, method } = await box.fail().catch((error) => error)
     return [...seen, message, reason, method, ...(await box.story())]
   }
+
   const inNode = { serve, defineService, callContext, use }
   provide(inNode, site.ada.lyre)
   await page.evaluate(`(${provide})(api, lyre)`)
+
   const results = (caller, server) => [
     ...[caller, true, 5, -2, caller],
     ...[`box.fail failed at ${server}: no`, 'no', 'fail', [50, 0], ['fail']],

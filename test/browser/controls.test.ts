@@ -20,6 +20,7 @@ t.test('a person runs a room on a small screen, with a keyboard', async (t) => {
   live.set('light', 40)
   live.set('sound', 'silence')
   ada.lyre.set('homeassistant/fog', { platform: 'button', name: 'Fog', call: 'room.fog' })
+
   serve(ada.lyre, defineService('room'), {
     lock(isLocked) {
       if (isLocked) throw new Error('the door is open')
@@ -31,6 +32,7 @@ t.test('a person runs a room on a small screen, with a keyboard', async (t) => {
     heat: (degrees) => live.set('heat', degrees),
     fog: () => new Promise(() => {}),
   })
+
   const page = await open(server.url)
   await page.setViewportSize({ width: 360, height: 800 })
   const lock = (state) => page.getByRole('switch', { name: 'Door locked', ...state })

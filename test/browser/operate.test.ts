@@ -85,6 +85,7 @@ t.test(
     const { server, open, beaconPort } = await openSite(t)
     const map = await startHolder(t, beaconPort, MARKUP)
     await map.set(MARKUP, 20)
+
     const page = await open(server.url)
     await page.setViewportSize({ width: 320, height: 640 })
     const button = (name) => page.getByRole('button', { name })
@@ -92,30 +93,36 @@ t.test(
     const field = (name) => page.getByRole('textbox', { name, exact: true })
     await button(/^Maps/).click()
     await page.locator('summary', { hasText: 'on door' }).click()
+
     await button(`Change ${MARKUP}`).click()
     await field('Value').fill(MARKUP)
     await button('Save').click()
     await shows(page, 'Maps', 'changes its type from number to string')
     t.equal(map.get(MARKUP), 20)
+
     await button('Save anyway').click()
     await shows(page, 'Maps', 'is saved on door.')
     t.equal(map.get(MARKUP), MARKUP)
+
     await map.set('pad ', { base64: 'aGk=' })
     await button('Change pad').click()
     await field('Value').fill('{"base64":"aG8="}')
     await button('Save').click()
     await shows(page, 'Maps', /pad.* is saved on door/)
     t.strictSame([map.get('pad '), map.get('pad')], [{ base64: 'aG8=' }, undefined])
+
     await map.set('limit', 1, { expiresMs: 86_400_000 })
     await button('Delete limit').waitFor()
     await field('Key').fill('limit')
     await field('Value').fill('2')
     await button('Save').click()
     await shows(page, 'Maps', 'would never expire')
+
     page.once('dialog', (dialog) => dialog.accept())
     await button('Delete limit').click()
     await shows(page, 'Maps', 'limit is deleted on door.')
     t.equal(map.get('limit'), undefined)
+
     t.same(await barriersOf(page), [])
     t.equal(await page.locator('.operations img').count(), 0)
   },

@@ -71,18 +71,22 @@ t.test('markup of a peer stays text, and each view is accessible', async (t) => 
   host.lyre.join('CHAT')
   const page = await open(unfolded(server.url))
   await type(page, 'Your name', 'bob')
+
   const { lyre } = createNode(t, { beaconPort, name: markup, headers: { [markup]: markup } })
   lyre.join(markup)
   lyre.set(markup, markup)
   await lyre.start()
   await lyre.waitForPeers(2, { group: 'CHAT' })
   lyre.shout('CHAT', markup)
+
   await page.locator('.nodes button', { hasText: '<img' }).click()
   for (const region of ['Chat', 'Events', 'Details']) await shows(page, region, markup.slice(0, -1))
   t.equal(await page.locator('main img').count(), 0)
   t.notMatch(await page.locator('main').textContent(), '\u202e')
+
   await page.emulateMedia({ colorScheme: 'dark' })
   t.same(await barriersOf(page), [], 'dark')
+
   await page.emulateMedia({ colorScheme: 'light' })
   await page.setViewportSize(PHONE)
   for (const name of ['Graph', 'Nodes', 'Events', 'Chat']) {

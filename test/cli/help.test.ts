@@ -76,6 +76,7 @@ t.test('the default name is the one that peers see', async (t) => {
       actual = options?.name ?? 'the first digits of its uuid'
       return create(options)
     }
+
     await lyre([...subcommand.split(' '), ...args], { simulation })
     t.equal(defaultOf(subcommand, '--name').replace('user@host', defaultName()), actual, subcommand)
   }

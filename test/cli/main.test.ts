@@ -46,16 +46,19 @@ t.test(
       [['send', '--to', 'x', 'hi', '--wait', '1h', '--name', 'send'], undefined, 130],
       [['doctor', '--wait', '1h', '--name', 'doctor'], undefined, 130],
     ] as const
+
     const commands = subcommands.map(([args]) => startCommand(t, [...args, ...node]))
     const [watch] = commands
     for (const [index, [, line]] of subcommands.entries()) {
       if (line !== undefined) await commands[index]?.next(line)
     }
+
     const entered = (name: string) =>
       watch?.lines.until(`enter of ${name}`, () =>
         watch.lines.items.some((line) => new RegExp(`${name} +enter`).test(line)),
       )
     for (const name of ['peers', 'send', 'doctor']) await entered(name)
+
     for (const command of commands) command.process.kill('SIGINT')
     for (const [index, [[subcommand], , code]] of subcommands.entries()) {
       const command = commands[index]

@@ -93,6 +93,7 @@ t.test('a mistake on the command line ends with 2 and advice', async (t) => {
     [['log', 'query', 'no-such-file'], /there is no no-such-file/],
     [['sim', 'replay', 'no-such-file'], /no-such-file cannot be read/],
   ] as const
+
   for (const [args, message] of wrong) {
     const { code, errors } = await lyre(args)
     t.equal(code, 2, args.join(' '))

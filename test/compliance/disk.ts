@@ -163,6 +163,7 @@ function folders(test, { disk }) {
       ],
     )
     t.ok((await disk.stat(at('d/empty'))).isDirectory())
+
     await disk.rmdir(at('a'))
     t.equal(await codeOf(disk.rm(at('d'))), 'EISDIR')
     await disk.rm(at('d'), { recursive: true })
@@ -177,6 +178,7 @@ function folders(test, { disk }) {
       await disk.mkdir(at('full/inner'), { recursive: true })
       await disk.mkdir(at('empty'))
       await disk.writeFile(at('file'), '')
+
       for (const [code, call, ...names] of [
         ['EEXIST', 'mkdir', 'file'],
         ['EEXIST', 'mkdir', 'file/'],

@@ -541,6 +541,7 @@ async function octets(t: Test, subject: StreamsUnderTest): Promise<void> {
     const all = pattern(2 * MIB)
     const memory = new Uint8Array(100_000)
     let takenCount = 0
+
     for (let offset = 0, turn = 1; offset < all.length; turn++) {
       const part = all.subarray(offset, offset + ((turn * 7_919) % 50_000))
       offset += part.length
@@ -551,6 +552,7 @@ async function octets(t: Test, subject: StreamsUnderTest): Promise<void> {
         memory.subarray(0, half),
         memory.subarray(half, part.length),
       ]
+
       if (dialled.stream.write(...parts)) {
         t.equal(dialled.stream.backlogBytes, 0)
         takenCount++
@@ -560,6 +562,7 @@ async function octets(t: Test, subject: StreamsUnderTest): Promise<void> {
         await new Promise((resolve) => subject.host.clock.defer(() => resolve(undefined)))
       }
     }
+
     t.equal(digest(await accepted.received(all.length)), digest(all))
     t.comment(`${takenCount} times all had left at once`)
   })
@@ -585,6 +588,7 @@ async function octets(t: Test, subject: StreamsUnderTest): Promise<void> {
         subject.host.clock.defer(() => order.add('deferred'))
       }
     }
+
     for (const { dialled } of pairs) dialled.stream.write(Uint8Array.of(1))
     await order.until('all', () => order.items.length === 6)
     t.same(order.items, [...Array(3).fill('receive'), ...Array(3).fill('deferred')])

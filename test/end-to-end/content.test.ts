@@ -10,6 +10,7 @@ t.test('content of any shape arrives unchanged, by whisper and shout', async (t)
   const [alice, bob] = await createNodes(t, ['alice', 'bob'])
   bob.lyre.join('CHAT')
   await alice.next('join')
+
   for (const content of [
     'text ☂',
     '',
@@ -27,6 +28,7 @@ t.test('content of any shape arrives unchanged, by whisper and shout', async (t)
       typeof content === 'string' || content instanceof Uint8Array ? [content] : content
     const octets = frames.map((frame) => Uint8Array.from(Buffer.from(frame)))
     const name = `frames of ${octets.map(({ length }) => length).join(' ') || 'nothing'}`
+
     t.equal(alice.lyre.whisper(bob.lyre.uuid, content), 1)
     t.same((await bob.next('whisper')).content.map(digest), octets.map(digest), name)
     t.equal(alice.lyre.shout('CHAT', content), 1)
@@ -38,6 +40,7 @@ t.test('a message above the limit of a mailbox arrives, and so does the next', a
   const [alice, bob] = await createNodes(t, ['alice', 'bob'], {
     limits: { queueBytesMax: 100_000 },
   })
+
   for (const [octets, digit] of [
     [10_000_000, 1],
     [3_000_000, 2],
@@ -48,6 +51,7 @@ t.test('a message above the limit of a mailbox arrives, and so does the next', a
     t.equal(alice.lyre.whisper(bob.lyre.uuid, 'and one behind it'), 1)
     await alice.lyre.drained({ peer: bob.lyre.uuid })
   }
+
   for (const [octets, digit] of [
     [10_000_000, 1],
     [3_000_000, 2],

@@ -21,8 +21,10 @@ t.test('many nodes enter, get each shout once, and leave nothing behind', async 
     Promise.all(
       children.map((child) => child.heard.next(event, (line) => line.event === event, 110_000)),
     )
+
   const entered = await next('entered')
   t.comment(`${total} nodes entered after ${entered.map(({ ms }) => ms).join(' and ')} ms`)
+
   for (const child of children) child.send({})
   for (const line of await next('heard')) {
     t.match(line, {
@@ -35,6 +37,7 @@ t.test('many nodes enter, get each shout once, and leave nothing behind', async 
     t.comment(`${Math.round(line.rss / MIB)} MiB, heap ${Math.round(line.heapUsed / MIB)} MiB`)
     t.comment(JSON.stringify(line.counters))
   }
+
   for (const child of children) child.send({})
   for (const { stopMs } of await next('stopped')) t.comment(`stopped within ${stopMs} ms`)
   for (const child of children) {

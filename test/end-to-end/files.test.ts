@@ -14,8 +14,10 @@ t.test('a fetch goes on after either side was killed', async (t) => {
   const node = ['--group', 'G', '--json', ...(await network())]
   const start = () => startCommand(t, ['share', join(folder, 'large'), ...node])
   const fetch = () => startCommand(t, ['fetch', '--to', join(folder, 'to'), ...node])
+
   const share = start()
   await share.next('"share"')
+
   const killed = fetch()
   // The list of pieces grows with each one.
   const to = join(folder, 'to')
@@ -25,11 +27,13 @@ t.test('a fetch goes on after either side was killed', async (t) => {
   killed.process.kill('SIGKILL')
   await killed.exited
   t.ok((await readdir(join(folder, 'to'))).every((name) => name !== 'large'))
+
   const resumed = fetch()
   // It counts no bytes while it checks what is there.
   const { bytes } = JSON.parse(await resumed.next('"isChecking":false'))
   share.process.kill('SIGKILL')
   t.ok(bytes > 0, `${bytes} bytes were there`)
+
   start()
   t.equal(await resumed.exited, 0)
   t.equal((await stat(join(folder, 'to/large'))).size, BYTES)

@@ -61,14 +61,17 @@ for (const [bytes, waits] of [
     const sending = { sender: { peers: 30, bytes, waits }, beaconPort, options: PI }
     const sender = start(t, sending, PI_ARGS)
     await sender.next('ready')
+
     stalled.kill('SIGSTOP')
     // A sender that does not wait continues until the stalled peer exits, which may take long on a busy machine.
     sender.send({ ms: SEND_MS, ...(!waits && { until: 'limit' }) })
     const { rssMax, exits, messages } = await sender.next('sent')
+
     t.comment(`${Math.round(rssMax / MIB)} MiB`, exits, messages)
     t.ok(rssMax < 150 * 10 ** 6, 'RSS stays below 150 MB')
     const { sent, waiting, unconfirmed, confirmed, lost, dropped } = messages
     t.equal(waiting + unconfirmed + confirmed + lost + dropped, sent, 'each message is counted')
+
     // A sender that waits loses only the stalled peer.
     const exitCount = Object.values(exits).reduce((sum: number, count) => sum + Number(count), 0)
     if (waits) t.ok(exitCount <= 1)
@@ -76,8 +79,10 @@ for (const [bytes, waits] of [
     // A sender that never waits also overflows the queues of the others, which may then have heard nothing so far.
     if (waits) t.ok(Math.min(...(await sums([listeners]))) > 0, 'all others have heard it')
     await t.resolves(allHear(sender, listeners), 'all others hear it while one is stalled')
+
     stalled.kill('SIGCONT')
     await t.resolves(allHear(sender, stalled), 'and it hears again once it goes on')
+
     for (const child of [sender, listeners, stalled]) child.end()
     for (const child of [sender, listeners, stalled]) {
       t.equal(await child.exited, 0)
@@ -97,15 +102,18 @@ t.test('100,000 whispers in one turn arrive, and so do 32 MiB', async (t) => {
       if (text(content) === 'end') resolve()
     })
   })
+
   for (let count = 0; count < 100_000; count++) {
     if (alice.lyre.whisper(bob.lyre.uuid, `number ${count}`) !== 1) t.fail()
   }
   await alice.lyre.drained()
+
   const portion = new Uint8Array(2 ** 15)
   for (let count = 0; count < 1_024; count++) {
     if (alice.lyre.whisper(bob.lyre.uuid, portion) !== 1) t.fail()
   }
   t.ok(alice.lyre.congested({ peer: bob.lyre.uuid }))
+
   alice.lyre.whisper(bob.lyre.uuid, 'end')
   await done
   t.equal(heard, 101_025)
@@ -123,12 +131,14 @@ t.test('a group with a policy keeps a peer that does not read', async (t) => {
     limits: { queueBytesMax: MIB },
   })
   await alice.lyre.start()
+
   const bob = startChild(t, NODE, [JSON.stringify({ name: 'bob', beaconPort })])
   const { uuid } = await bob.next('start')
   bob.send({ call: 'join', args: ['NEWS'] })
   bob.send({ call: 'join', args: ['STATE'] })
   await alice.next('join', 'bob')
   await alice.next('join', 'bob')
+
   bob.kill('SIGSTOP')
   const filler = new Uint8Array(2 ** 14)
   // More than both operating systems buffer, plus half of the mailbox.
@@ -136,6 +146,7 @@ t.test('a group with a policy keeps a peer that does not read', async (t) => {
     alice.lyre.shout('NEWS', filler)
     if (count % 50 === 0) await new Promise((resolve) => setImmediate(resolve))
   }
+
   const { dropped } = alice.lyre.diagnostics().messages
   t.ok(dropped > 0, `${dropped} were left out`)
   t.equal(alice.lyre.shout('NEWS', 'late'), 0, 'the newest is')
@@ -144,6 +155,7 @@ t.test('a group with a policy keeps a peer that does not read', async (t) => {
     alice.story.filter((line) => line.startsWith('exit')),
     [],
   )
+
   bob.kill('SIGCONT')
   t.same((await bob.next('whisper')).content, ['there is room for others'])
   const messages = () => alice.lyre.diagnostics().messages
@@ -179,6 +191,7 @@ t.test('with drop-oldest a peer that slept gets the latest messages', async (t) 
     limits: { queueBytesMax: MIB },
   })
   const [bob] = others as [Child]
+
   bob.kill('SIGSTOP')
   const filler = new Uint8Array(2 ** 14)
   const last = 1_999
@@ -188,12 +201,14 @@ t.test('with drop-oldest a peer that slept gets the latest messages', async (t) 
   }
   const { dropped } = alice.lyre.diagnostics().messages
   t.ok(dropped > 0, `${dropped} were left out`)
+
   alice.lyre.whisper(alice.lyre.peers()[0] ?? '', 'all')
   bob.kill('SIGCONT')
   await bob.next('whisper')
   const heard = bob.heard.items
     .filter(({ event }) => event === 'shout')
     .map(({ content }) => Number(content[0]))
+
   t.same(
     heard,
     heard.toSorted((one, other) => one - other),
@@ -212,19 +227,23 @@ t.test('drained() waits for a stopped peer only until that is evasive', async (t
   })
   const { lyre } = alice
   const [bob, carol] = ['bob', 'carol'].map((name) => lyre.peersByName(name)[0]?.uuid ?? '')
+
   others[1]?.kill('SIGSTOP')
   // Sent in one turn, so that no deadline passes: more than the systems buffer, and less than the limit.
   for (let count = 0; count < 24; count++) lyre.whisper(carol ?? '', new Uint8Array(MIB))
   t.ok(lyre.congested({ peer: carol ?? '' }))
+
   await lyre.drained({ peer: bob ?? '' })
   t.ok(lyre.congested() && lyre.congested({ group: 'FLOW' }))
   t.notOk(lyre.congested({ group: 'OTHER' }))
   await t.rejects(lyre.drained({ group: 'FLOW', timeoutMs: 1 }), { name: 'TimeoutError' })
+
   const abort = new AbortController()
   const aborted = lyre.drained({ signal: abort.signal })
   abort.abort(new Error('enough'))
   await t.rejects(aborted, { message: 'enough' })
   t.notOk(alice.story.includes('evasive carol'))
+
   await lyre.drained({ group: 'FLOW' })
   t.equal(alice.story.at(-1), 'evasive carol')
   t.equal(lyre.shout('FLOW', 'still to both'), 2)
@@ -247,11 +266,13 @@ t.test('several peers that do not read share one limit', async (t) => {
     limits: { queueBytesMax: 3 * MIB, queueTotalBytesMax },
   })
   const { lyre } = alice
+
   const [, ...sleepers] = others
   for (const sleeper of sleepers) sleeper.kill('SIGSTOP')
   const uuids = lyre.peers().map(({ uuid }) => uuid)
   const bob = lyre.peersByName('bob')[0]?.uuid ?? ''
   const exits = () => alice.heard.items.filter(({ type }) => type === 'exit')
+
   let most = 0
   let toBob = 0
   while (exits().length < 3) {
@@ -264,12 +285,15 @@ t.test('several peers that do not read share one limit', async (t) => {
     await lyre.drained({ peer: bob })
     await turn()
   }
+
   t.ok(most <= queueTotalBytesMax, `${most} octets waited at most`)
   for (const exit of exits()) t.match(exit, { cause: 'limit' })
+
   lyre.whisper(bob, 'end')
   await others[0]?.heard.next('the end', ({ content: [first] = [] }) => first === 'end')
   const heard = others[0]?.heard.items.filter(({ event }) => event === 'whisper').length
   t.equal(heard, toBob + 1, 'bob hears all')
+
   for (const sleeper of sleepers) sleeper.kill('SIGCONT')
   await lyre.waitForPeers(4, { timeoutMs: 20_000 })
 })

@@ -78,6 +78,7 @@ t.test('malformed data after a valid greeting closes the connection', async (t) 
     socket.write(octets)
     await once(socket, 'close')
   }
+
   const { counters } = nodes[0].lyre.diagnostics()
   const refusals = Object.entries(counters).filter(([name]) => name.startsWith('refused'))
   t.equal(
@@ -124,6 +125,7 @@ t.test('a HELLO with a wrong sequence, no endpoint or too many groups is refused
     name: 'm',
     headers: {},
   } as const
+
   for (const [wrong, sequence] of [
     [hello, 2],
     [hello, 0],
@@ -135,6 +137,7 @@ t.test('a HELLO with a wrong sequence, no endpoint or too many groups is refused
     link.tell(wrong, sequence)
     await link.gone
   }
+
   t.equal(nodes[0].lyre.diagnostics().counters['hello-refused'], 5)
   await undisturbed(t, nodes)
 })

@@ -32,12 +32,14 @@ async function createRole(t: Test, lease = '2s') {
   }).listen(0, '127.0.0.1')
   await once(server, 'listening')
   t.teardown(() => void server.close())
+
   const folder = t.testdir()
   const flags = [...(await network()), '--voters', 'a', '--lease', lease]
   const start = (subcommand: string, name: string, ...rest: string[]) => {
     const own = ['--name', name, '--state', join(folder, name)]
     return startCommand(t, ['leader', subcommand, 'pump', ...flags, ...own, ...rest])
   }
+
   /** Starts a leader, and waits for its worker and the child of that. */
   const lead = async () => {
     const leader = start('run', 'a', '--', process.execPath, WORKER, `${server.address().port}`)
@@ -45,6 +47,7 @@ async function createRole(t: Test, lease = '2s') {
     await workers.until('its child', () => workers.items.some(({ isChild }) => isChild))
     return { leader, watchdogPid: worker.ppid }
   }
+
   const allGone = () => Promise.all(workers.items.map(({ gone }) => gone))
   return { start, lead, workers, allGone }
 }

@@ -197,6 +197,7 @@ t.test('an error in a handler is reported, and the next event follows', async (t
   ])
   const { uuid } = await child.next('start')
   await lyre.waitForPeers(1, { timeoutMs: 20_000 })
+
   lyre.whisper(uuid, 'one')
   lyre.whisper(uuid, 'two')
   const lines = []
@@ -205,6 +206,7 @@ t.test('an error in a handler is reported, and the next event follows', async (t
       await child.heard.next('a line', ({ event }) => event === 'whisper' || event === 'uncaught'),
     )
   }
+
   t.match(lines.map(({ event, content, message }) => content ?? `${event}: ${message}`).sort(), [
     ['one'],
     ['two'],
@@ -212,6 +214,7 @@ t.test('an error in a handler is reported, and the next event follows', async (t
     'uncaught: a handler threw',
   ])
   t.equal(lines[0].event, 'whisper', 'it surfaces when the event is done with')
+
   child.send({ call: 'stop' })
   t.equal(await child.exited, 0)
 })

@@ -216,10 +216,12 @@ t.test('a stalled collector, and one that closes each connection, do no harm', a
       socket.pause()
     }
   })
+
   const { hub, children, counts } = await startLoad(t, ['ada', 'ben'], {
     header: `tcp://127.0.0.1:${stalled}`,
     textBytes: 1_000,
   })
+
   let endedCount = 0
   const rude = await serve(t, (socket) => {
     endedCount++
@@ -230,11 +232,13 @@ t.test('a stalled collector, and one that closes each connection, do no harm', a
   const other = createNode(t, { name: 'other', headers, beaconPort })
   await other.lyre.start()
   await other.lyre.waitForPeers(3, { timeoutMs: 20_000 })
+
   await eventually('both have tried both', () => endedCount >= 4 && stalledCount === 2)
   const before = new Map(counts)
   await eventually('they go on to talk', () =>
     [...before].every(([name, count]) => (counts.get(name) ?? 0) > count + 1_000),
   )
+
   for (const child of children) {
     await eventually('records are lost to who does not read', async () => {
       const { collectors } = await ask(child)

@@ -113,6 +113,7 @@ t.test('a stopped node exits at once, and enters again after start()', async (t)
     await bob.lyre.start()
     await Promise.all([alice.next('enter', 'bob'), bob.next('enter', 'alice')])
   }
+
   t.same(alice.story, [
     'enter bob',
     'exit bob goodbye',

@@ -42,15 +42,18 @@ t.test('a suspended process is evasive, silent and expired, then enters again', 
   for (const type of ['evasive', 'silent', 'exit'] as const) {
     alice.lyre.on(type, () => at.set(type, performance.now()))
   }
+
   const stoppedAt = performance.now()
   bob.kill('SIGSTOP')
   t.match(await alice.next('evasive', 'bob'), { peer: { state: 'evasive' } })
   t.match(await alice.next('silent', 'bob'), { peer: { state: 'silent' } })
   t.match(await alice.next('exit', 'bob'), { cause: 'expired' })
+
   // There are only lower bounds, because a busy machine may be late.
   const after = (type: string) => (at.get(type) ?? 0) - stoppedAt
   t.ok(after('exit') >= 1_500, `expired after ${after('exit')} ms`)
   t.ok(after('silent') >= 400 && after('evasive') > 0)
+
   bob.kill('SIGCONT')
   await alice.next('enter', 'bob')
   await eventually('both talk again', async () => {
@@ -58,6 +61,7 @@ t.test('a suspended process is evasive, silent and expired, then enters again', 
     return peer !== undefined && alice.lyre.whisper(peer, 'awake?') === 1
   })
   await bob.next('whisper', { name: 'alice' })
+
   const story = alice.story.filter((line, index, all) => line !== all[index - 1])
   t.same(story.slice(0, 5), [
     'enter bob',

@@ -20,9 +20,11 @@ t.test('somebody between two members reads nothing that they say', async (t) => 
     seeds: advertise,
     headers: { kind: 'desk-lamp' },
   })
+
   for (const { lyre } of [hub, ada]) lyre.join('SOUP-FANS')
   for (const { lyre } of [hub, ada]) await lyre.start()
   await ada.next('join', 'kitchen')
+
   const large = pattern(200_000)
   ada.lyre.shout('SOUP-FANS', ['dinner is ready', large])
   const { peer, content } = await hub.next('shout', 'adalbert')
@@ -32,6 +34,7 @@ t.test('somebody between two members reads nothing that they say', async (t) => 
     [15, large.length],
   )
   t.equal(text(content[0] as Uint8Array), 'dinner is ready')
+
   t.ok(relay.heard.length > large.length)
   // Short words would be among so many random bytes by chance.
   const told = [

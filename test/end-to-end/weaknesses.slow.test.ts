@@ -130,6 +130,7 @@ t.test('W18: groups without members leave no data behind', async (t) => {
   t.teardown(() => lyre.stop({ lingerMs: 0 }))
   await lyre.start()
   const { mailbox, uuid } = await enter(t, { lyre }, { index: 1 })
+
   let leftCount = 0
   lyre.on('leave', () => void leftCount++)
   const round = async (count: number) => {
@@ -141,10 +142,12 @@ t.test('W18: groups without members leave no data behind', async (t) => {
     }
     await eventually('all were left', () => leftCount === from + count)
   }
+
   await round(2_048)
   const before = memory('heapUsed')
   for (let burst = 0; burst < 10; burst++) await round(2_048)
   const grown = memory('heapUsed') - before
+
   t.ok(grown < 2 * 2 ** 20, `${grown} octets for 20,480 groups`)
   t.same(lyre.peerGroups(), [])
   t.same(lyre.peer(uuid)?.groups, [])
@@ -155,6 +158,7 @@ t.test('W19: a peer that does not read gets whole messages in order', async (t) 
   const nodes = await createNodes(t, ['alice', 'bob'], { limits })
   const [alice] = nodes
   const { uuid, name, inbox, inboxSocket } = await enter(t, alice, { index: 1 })
+
   inboxSocket.pause()
   const body = pattern(40_000)
   let sentCount = 0
@@ -163,10 +167,13 @@ t.test('W19: a peer that does not read gets whole messages in order', async (t) 
     if (++sentCount % 10 === 0) await new Promise((resolve) => setImmediate(resolve))
     if (sentCount % 100 === 0) await undisturbed(t, nodes)
   }
+
   t.match(await alice.next('exit', name), { cause: 'limit' })
   t.equal(countersOf(alice)['mailbox-overflow'], 1)
+
   inboxSocket.resume()
   await inbox.gone
+
   let count = 0
   for (const event of inbox.heard.items) {
     if (event.type !== 'message') continue
@@ -178,6 +185,7 @@ t.test('W19: a peer that does not read gets whole messages in order', async (t) 
     const [first, last] = [text(index), text(end)]
     if (String([first, digest(whole), last]) !== String(wanted)) t.fail(`message ${first}`)
   }
+
   t.ok(count > 0 && count < sentCount, `${count} of ${sentCount} arrived`)
   await undisturbed(t, nodes)
 })
@@ -250,6 +258,7 @@ t.test('W21: a quiet peer is evasive in time, even under load', async (t) => {
   const indexes = Array.from({ length: 30 }, (_, index) => index + 1)
   const talkers = await Promise.all(indexes.map((index) => enter(t, alice, { index })))
   const quiet = await enter(t, alice, { index: 99 })
+
   let slowestMs = 0
   let [over, sentCount] = [false, 0]
   // The event loop is never idle, so code that waits for an idle moment would wait for ever.
@@ -264,16 +273,19 @@ t.test('W21: a quiet peer is evasive in time, even under load', async (t) => {
       from = performance.now()
     }
   })()
+
   const quietMs: number[] = []
   alice.lyre.on('evasive', ({ peer }) => {
     const { peers } = alice.lyre.diagnostics()
     if (peer.name !== quiet.name) return
     quietMs.push(...peers.filter(({ uuid }) => uuid === quiet.uuid).map((it) => it.heardMsAgo))
   })
+
   await alice.next('evasive', quiet.name)
   await alice.next('silent', quiet.name)
   over = true
   await loading
+
   // The event comes one sweep later at most, plus the slowest turn of this process.
   const [ms = Number.POSITIVE_INFINITY] = quietMs
   const lateMs = ms - timeouts.evasiveTimeoutMs

@@ -14,6 +14,7 @@ const RUN_COUNT = 3
 t.test('Lyre loses no message without a word that libzmq delivers', async (t) => {
   const seeds = chooseSeeds(12)
   const counts = { delivered: 0, warned: 0 }
+
   const playLane = (lane: number): Promise<void> => {
     const [libzmq, lyre] = [new Players(t, 'zeromq'), new Players(t, LYRE)]
     const own = seeds.filter((_, index) => index % LANE_COUNT === lane)
@@ -34,6 +35,7 @@ t.test('Lyre loses no message without a word that libzmq delivers', async (t) =>
       return lost?.length ? [`Lyre has lost ${lost}`, JSON.stringify(script)] : []
     })
   }
+
   await Promise.all(Array.from({ length: LANE_COUNT }, (_, lane) => playLane(lane)))
   t.comment(JSON.stringify(counts))
   t.ok(counts.delivered > 0, 'the scripts have carried messages')

@@ -126,6 +126,7 @@ t.test('a peer with another mechanism is refused with a clear reason', async (t)
   const lyre = createLyre({ interface: '127.0.0.1', beaconPort: await freePort() })
   t.teardown(() => lyre.stop())
   await lyre.start()
+
   const { publicKey, secretKey } = curveKeyPair()
   const keys = { curvePublicKey: publicKey, curveSecretKey: secretKey }
   for (const [index, options] of [
@@ -140,6 +141,7 @@ t.test('a peer with another mechanism is refused with a clear reason', async (t)
     await eventually('it was tried', () => found()?.unreachable !== null)
     t.match(found()?.unreachable, /before the handshake was done.*another security mechanism/)
   }
+
   const losses = () => lyre.diagnostics().counters['handshake-lost'] ?? 0
   for (const options of [
     { plainUsername: 'user', plainPassword: 'secret' },

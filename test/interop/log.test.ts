@@ -214,6 +214,7 @@ for (const [name, open, skip] of SIDES) {
     collector.subscribe(topicOf(1, LEVELS.info))
     collector.subscribe(topicOf(2, LEVELS.info))
     collector.subscribe(topicOf(2, LEVELS.warning))
+
     const network = { interface: '127.0.0.1', beaconPort: await freePort(), beaconIntervalMs: 100 }
     const headers = { 'X-ZRELOG': collector.endpoint }
     const hub = createLyre({ ...network, name: 'hub', headers })
@@ -221,11 +222,13 @@ for (const [name, open, skip] of SIDES) {
     t.teardown(() => Promise.all([hub.stop({ lingerMs: 0 }), kitchen.stop({ lingerMs: 0 })]))
     await Promise.all([hub.start(), kitchen.start()])
     await kitchen.waitForPeers(1, { timeoutMs: 20_000 })
+
     kitchen.join('CHAT')
     kitchen.log('warning', 'it is hot', { celsius: 31 })
     const { endpoint } = kitchen
     await linesTo(collector.heard, '2.2 it is hot')
     await kitchen.stop()
+
     const records = () => collector.heard.items.map((octets) => decodeLog([octets]) as LogRecord)
     const isLast = ({ version, event }: LogRecord) => version === 2 && event === 18
     await collector.heard.until('its last word', () => records().some(isLast))
@@ -235,6 +238,7 @@ for (const [name, open, skip] of SIDES) {
     const told = records().flatMap((record) =>
       record.version === 2 && !isOfBusy(record) ? [record] : [],
     )
+
     t.same(new Set(told.map(({ node }) => node)), new Set([kitchen.uuid]))
     t.same(told.map(({ event, peer, group, text }) => [event, peer, group, text]).sort(), [
       [1, undefined, 'CHAT', ''],
@@ -254,6 +258,7 @@ for (const [name, open, skip] of SIDES) {
     const subscriptions = () => source.heard.items.map(toHex)
     await source.heard.until('four subscriptions', () => subscriptions().length >= 4)
     t.same(subscriptions(), asked)
+
     const send = (version: 1 | 2, text: string) => {
       for (const level of Object.values(LEVELS)) {
         source.send(
@@ -263,19 +268,23 @@ for (const [name, open, skip] of SIDES) {
         )
       }
     }
+
     send(1, 'one')
     await heard.until('two records', () => heard.items.length >= 2)
+
     receiver.setLevel('info')
     await source.heard.until('two more', () => subscriptions().length >= 6)
     t.same(subscriptions().slice(4), ['01aaa20103', '01aaa20203'])
     send(1, 'more')
     await heard.until('three more', () => heard.items.length >= 5)
+
     receiver.setLevel('error')
     await source.heard.until('four cancelled', () => subscriptions().length >= 10)
     const cancelled = ['00aaa20102', '00aaa20202', '00aaa20103', '00aaa20203']
     t.same(subscriptions().slice(6), cancelled)
     send(2, 'two')
     await heard.until('one more', () => heard.items.length >= 6)
+
     t.same(heard.items, ['one', 'one', 'more', 'more', 'more', 'two'])
     t.match(receiver.diagnostics().refused, { malformed: 0, later: 0, doubled: 0 })
   })

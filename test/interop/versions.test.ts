@@ -70,6 +70,7 @@ for (const first of VERSIONS) {
   t.test(`a ${first} node and a ${second} one enter, talk and leave`, async (t) => {
     const groups = ['ALL']
     const nodes = await startBoth(t, first, () => ({ groups }))
+
     for (const version of VERSIONS) {
       const [node, other] = [nodes[version], nodes[otherOf(version)]]
       await other.next('join', { name: version, group: 'ALL' })
@@ -82,9 +83,11 @@ for (const first of VERSIONS) {
       node.send({ leave: 'LATE' })
       await other.next('leave', { name: version, group: 'LATE' })
     }
+
     nodes[first].send({ stop: true })
     await nodes[second].next('exit')
     t.equal(await nodes[first].exited, 0)
+
     const told = (name: Version) => [
       `enter ${name}`,
       `join ${name} ALL`,
@@ -125,6 +128,7 @@ for (const cut of [['former'], ['current'], VERSIONS] as readonly (readonly Vers
         const { mailboxPort, endpoint } = relays[version]
         return { flags: ['--mailbox-port', String(mailboxPort), '--advertise', endpoint] }
       })
+
       let sentCount = 0
       const talk = () => {
         const content = String(sentCount++)
@@ -132,15 +136,18 @@ for (const cut of [['former'], ['current'], VERSIONS] as readonly (readonly Vers
       }
       const each = (event: string) =>
         Promise.all(VERSIONS.map((version) => nodes[version].next(event)))
+
       while (sentCount < 50) {
         talk()
         await each('whisper')
       }
+
       // These messages are on their way during the cut.
       while (sentCount < 60) talk()
       for (const version of cut) t.equal(relays[version].cut(), 1)
       await each('exit')
       await each('enter')
+
       talk()
       const last = String(sentCount - 1)
       for (const version of VERSIONS) {

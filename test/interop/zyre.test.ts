@@ -59,6 +59,7 @@ async function pair(
   const theirs = startChild(t, SCRIPT, [...flags, 'zyre', String(beaconPort), ...groups])
   const { uuid } = await theirs.next('start')
   if (first === 'zyre') await ours.lyre.start()
+
   await Promise.all([ours.next('enter'), theirs.next('enter', { name: 'lyre' })])
   return { ours, theirs, uuid, beaconPort }
 }
@@ -218,6 +219,7 @@ t.test('two nodes of each kind agree on peers and groups', async (t) => {
   const theirs = [1, 2].map((number) =>
     startChild(t, SCRIPT, [`zyre ${number}`, String(beaconPort), 'ALL']),
   )
+
   await Promise.all(
     ours.map(({ lyre }) => lyre.waitForPeers(4, { group: 'ALL', timeoutMs: 20_000 })),
   )
@@ -230,6 +232,7 @@ t.test('two nodes of each kind agree on peers and groups', async (t) => {
     }
     await child.heard.until('four peers', () => count() === 4)
   }
+
   t.equal(ours[0]?.lyre.shout('ALL', 'who is there?'), 4)
   for (const child of theirs) await child.next('shout', { name: 'lyre 1' })
   for (const { lyre, story } of ours) {
@@ -263,6 +266,7 @@ t.test('the contact continues when zyre.js counts modulo 65,535', async (t) => {
 t.test('a browser tab enters and exits like any node', async (t) => {
   const { ours, theirs } = await pair(t, { first: 'lyre' })
   const { url } = await serveWeb(ours.lyre, { port: 0 })
+
   const tab = {
     tab: 'a'.repeat(16),
     isNew: true,
@@ -276,12 +280,14 @@ t.test('a browser tab enters and exits like any node', async (t) => {
       headers: { authorization: 'Bearer none' },
       body: JSON.stringify({ ...tab, isLast }),
     })
+
   await eventually('the tab enters', async () => {
     // Each post keeps the tab awake.
     await (await post(false)).text()
     return theirs.heard.items.some(({ name }) => name === 'tab')
   })
   const { uuid } = await theirs.next('enter', { name: 'tab' })
+
   await post(true)
   t.match(await theirs.next('exit'), { uuid })
 })

@@ -57,9 +57,11 @@ t.test('TLS works with a CA of your own and a client certificate', async (t) => 
     lines: [`cafile ${ca}`, ...own, 'require_certificate true'],
     clientFlags: ['--cafile', ca, '--cert', cert, '--key', key],
   })
+
   const house = await createSite(t)
   const url = broker.url.replace('mqtt:', 'mqtts:')
   const client = `--cert ${cert} --cert-key ${key}`
+
   for (const [given, flags, message] of [
     [url, client, /certificate.*--ca/],
     [url, `--ca ${ca}`, /certificate required/],
@@ -69,6 +71,7 @@ t.test('TLS works with a CA of your own and a client certificate', async (t) => 
   ] as const) {
     t.match(await ended(house.bridge(given, flags)), { code: /^[12]$/, errors: message }, flags)
   }
+
   await house.node('kitchen', { temperature: 21.5 })
   const named = url.replace('127.0.0.1', 'localhost')
   house.bridge(named, `--ca ${ca} ${client} --server-name broker.test --value *`)
@@ -114,20 +117,24 @@ t.test('the ACLs of the guide allow what two sites and Home Assistant need', asy
   const page = readFileSync(new URL('../../docs/guide/mqtt.md', import.meta.url), 'utf8')
   const [, acl = ''] = /```\n(# \/etc\/mosquitto\/acl\n.*?)```/s.exec(page) ?? []
   const broker = await startBroker(t, { users: USERS, acl, clientFlags })
+
   const [house, barn] = [await createSite(t), await createSite(t, 'barn')]
   const display = await house.node('display')
   const calls = serveLamp((await barn.node('door', { on: false })).lyre)
   const all = await broker.subscribe('#')
+
   const flags = '--value on --call lamp.set --group CHAT --home-assistant'
   const bridges = [
     house.bridge(broker.url, `${flags} --user house --link barn --device tele/+/SENSOR`, LOGIN),
     barn.bridge(broker.url, `${flags} --user barn`, LOGIN),
   ]
+
   await sees(display, 'barn/door', 'on', false)
   const remote = use(display.lyre, { ...LAMP, name: 'barn/lamp' }, { findMs: 60_000 })
   t.equal(await remote.set(true), 'door is on')
   await sees(display, 'barn/door', 'on', true)
   await all.next('a discovery message', ({ topic }) => topic.endsWith('/config'))
+
   await broker.publish('lyre/barn/node/door/status', 'forged')
   await broker.publish('lyre/barn/node/door/call/lamp/set', '[false]')
   await sees(display, 'barn/door', 'on', false)

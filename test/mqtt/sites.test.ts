@@ -32,6 +32,7 @@ t.test('three sites with two bridges each get 10,000 shouts once and in order', 
   const broker = await startBroker(t)
   const names = ['house', 'barn', 'shed']
   const bridges: Command[] = []
+
   const startSite = async (name: string) => {
     const site = await createSite(t, name)
     const node = await site.node('radio', { on: true })
@@ -41,12 +42,15 @@ t.test('three sites with two bridges each get 10,000 shouts once and in order', 
     bridges.push(...(await settle(pair)))
     return node
   }
+
   const [house, ...others] = await Promise.all(names.map(startSite))
   for (const node of others) await sees(node, 'house/radio', 'on', true)
+
   // If this process stands still for seconds, a bridge loses its turn. Then shouts may be lost, but still not repeated.
   const countStates = () => bridges.flatMap(({ lines }) => lines.items).length
   const stateCount = countStates()
   const hasFailedOver = () => countStates() > stateCount
+
   const sent: string[] = []
   while (sent.length < 10_000 && !hasFailedOver()) {
     // mosquitto drops messages if more than 1,000 wait for a client.
@@ -57,6 +61,7 @@ t.test('three sites with two bridges each get 10,000 shouts once and in order', 
     const hasAll = (node: Node) => shoutsOf(node, 'house/radio').length >= sent.length
     await eventually(`${sent.length} shouts`, () => others.every(hasAll) || hasFailedOver())
   }
+
   for (const shouts of others.map((node) => shoutsOf(node, 'house/radio'))) {
     const expected = hasFailedOver() ? sent.filter((shout) => shouts.includes(shout)) : sent
     t.equal(shouts.join(), expected.join())

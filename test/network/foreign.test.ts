@@ -79,15 +79,18 @@ t.test(
       machine.plug(one, { name: 'eth0', address: `10.1.0.${index + 1}/24` })
       return machine
     }) as [Machine, Machine, Machine, Machine]
+
     const hub = 'tcp://10.1.0.1:5671'
     const alice = await m1.node({ name: 'alice', gossipBind: hub })
     const bob = await m2.node({ name: 'bob', gossipConnect: hub })
     for (const node of [alice, bob]) node.call('join', 'CHAT')
+
     const beacons = await zyre(m3, { name: 'beacons', address: '10.1.0.3', beaconPort: 5670 })
     const gossips = await zyre(m4, { name: 'gossips', address: '10.1.0.4', beaconPort: 5999 })
     const actor = m4.start(gossip as string, 'connect', hub)
     await actor.next('ready')
     actor.type(`${gossips.uuid.toUpperCase()} ${gossips.endpoint}`)
+
     await meet(alice, bob)
     for (const node of [alice, bob]) {
       for (const [name, source] of [
@@ -105,12 +108,14 @@ t.test(
         )
       }
     }
+
     await shoutAround({ ours: [alice, bob], theirs: [beacons.child, gossips.child] })
     t.pass('each node hears all others, except the two foreign ones, which cannot find each other')
     for (const node of [alice, bob]) {
       const enters = node.child.heard.items.filter(({ event }) => event === 'enter')
       t.equal(enters.length, 3, `to ${node.name} each entered once`)
     }
+
     alice.call('stop')
     await beacons.child.next('exit', { name: 'alice' })
     t.pass('and is told when one of ours leaves')
@@ -150,6 +155,7 @@ t.test(
     const [a, b] = [network.machine('a'), network.machine('b')]
     a.plug(one, { name: 'eth0', address: '10.1.0.1/24' })
     b.plug(one, { name: 'eth0', address: '10.1.0.2/24' })
+
     const folder = mkdtempSync(join(tmpdir(), 'lyre-avahi-'))
     t.teardown(() => rmSync(folder, { recursive: true }))
     const address = `unix:path=${folder}/bus`
@@ -158,21 +164,25 @@ t.test(
     writeFileSync(avahi, '[server]\nuse-ipv6=no\n')
     b.start('dbus-daemon', '--nofork', `--config-file=${bus}`)
     await eventually('there is a bus', () => existsSync(join(folder, 'bus')))
+
     const variable = `DBUS_SYSTEM_BUS_ADDRESS=${address}`
     const plain = ['--no-drop-root', '--no-chroot', '--no-rlimits', '--debug']
     const daemon = b.start('env', variable, 'avahi-daemon', ...plain, '-f', avahi)
     await eventually('avahi is up', () => daemon.errors.includes('Server startup complete'))
+
     const browser = b.start('env', variable, 'avahi-browse', '-pr', '_zre._tcp')
     const alice = await a.node({ name: 'alice', mdns: true })
     const line = (beginning: string) => {
       const lines: string[] = browser.heard.items.map(({ text }) => text)
       return lines.find((text) => text.startsWith(`${beginning};eth0;IPv4;alice`))
     }
+
     await eventually('it is resolved', () => line('=') !== undefined)
     const port = new URL(alice.endpoint).port
     t.match(line('='), `;10.1.0.1;${port};`, 'with where its inbox is')
     t.match(line('='), alice.uuid, 'and its uuid')
     t.equal(line('-'), undefined)
+
     alice.call('stop')
     await eventually('it is gone', () => line('-') !== undefined)
     t.pass('and it is gone once it stops')

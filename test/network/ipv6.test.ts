@@ -69,10 +69,12 @@ t.test('nodes that lose IPv4 continue with IPv6', { buffered: true }, async (t) 
     a.plug(one, { name: 'eth0', address: '10.1.0.1/24' }),
     b.plug(one, { name: 'eth0', address: '10.1.0.2/24' }),
   ]
+
   const alice = await a.node({ name: 'alice', ipv6: true })
   const bob = await b.node({ name: 'bob', ipv6: true })
   await meet(alice, bob)
   await talk(alice, bob)
+
   for (const [index, link] of links.entries()) link.add(`fd00:7::${index + 1}/64`)
   for (const node of [alice, bob]) {
     await node.waits('it hears the other by IPv6', ({ diagnostics }) => {
@@ -82,6 +84,7 @@ t.test('nodes that lose IPv4 continue with IPv6', { buffered: true }, async (t) 
     t.match(peer?.endpoint, 'tcp://10.1.0.', 'which is no reason to leave IPv4')
   }
   t.same([alice.story(bob), bob.story(alice)], [['enter'], ['enter']])
+
   links[0]?.withdraw('IPv4')
   const pauseMs = await hearEachOther(alice, bob)
   t.comment(`IPv4 is gone: silence for ${pauseMs} ms`)
@@ -91,6 +94,7 @@ t.test('nodes that lose IPv4 continue with IPv6', { buffered: true }, async (t) 
     t.match(peer?.endpoint, 'tcp://[fd00:7::', `${node.name} talks by IPv6`)
   }
   t.match((await alice.report()).diagnostics.endpoint, 'tcp://[fd00:7::1]:', 'and tells so')
+
   await settle(t, alice, bob)
   for (const story of [alice.story(bob), bob.story(alice)]) {
     t.ok(story.length <= 3, 'one exit at most')

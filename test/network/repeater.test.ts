@@ -38,8 +38,10 @@ t.test(
         machines.push(machine)
       }
     }
+
     const daemon = router.start('unshare', '--mount', 'sh', '-c', REFLECTOR)
     await eventually('avahi is up', () => daemon.errors.includes('Server startup complete'))
+
     const nodes = await Promise.all(
       machines.map((machine, index) =>
         machine.node({ name: `n${index}`, mdns: true, beacon: false }),
@@ -47,6 +49,7 @@ t.test(
     )
     await meet(...nodes)
     t.pass('all four have met')
+
     // Avahi answers its questions from the cache.
     await meet(...nodes, await machines[0].node({ name: 'late', mdns: true, beacon: false }))
     t.pass('and so has a newcomer')

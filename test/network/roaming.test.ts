@@ -143,12 +143,14 @@ t.test('nodes on loopback move to a network when that comes up', { buffered: tru
   const one = network.segment('one')
   const [a, b] = [network.machine('a'), network.machine('b')]
   b.plug(one, { name: 'eth0', address: '10.1.0.2/24' })
+
   const alice = await a.node({ name: 'alice' })
   const carol = await a.node({ name: 'carol' })
   const bob = await b.node({ name: 'bob' })
   await meet(alice, carol)
   t.match(alice.endpoint, 'tcp://127.0.0.1:')
   await talk(alice, carol)
+
   a.plug(one, { name: 'eth0', address: '10.1.0.1/24' })
   await meet(alice, bob)
   await meet(carol, bob)
@@ -157,6 +159,7 @@ t.test('nodes on loopback move to a network when that comes up', { buffered: tru
     t.match(diagnostics.endpoint, 'tcp://10.1.0.1:', `${node.name} is on the network`)
     t.match(bob.events(node, 'enter')[0]?.endpoint, 'tcp://10.1.0.1:', 'and tells so')
   }
+
   await hearEachOther(alice, carol)
   t.equal(await settle(t, alice, carol), 0, 'nothing is lost')
   t.same(

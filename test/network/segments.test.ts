@@ -26,10 +26,12 @@ t.test(
     const second = a.plug(two, { name: 'eth1', address: '10.2.0.1/24' })
     b.plug(one, { name: 'eth0', address: '10.1.0.2/24' })
     b.plug(two, { name: 'eth1', address: '10.2.0.2/24' })
+
     const alice = await a.node({ name: 'alice' })
     const bob = await b.node({ name: 'bob' })
     await meet(alice, bob)
     await talk(alice, bob)
+
     for (const [node, other] of [
       [alice, bob],
       [bob, alice],
@@ -42,6 +44,7 @@ t.test(
       t.equal(diagnostics.connections, 2, 'with one connection each way')
       t.same(node.story(other), ['enter'], 'which entered once')
     }
+
     for (const { link, name, left, back } of [
       { link: first, name: 'first', left: '10.2.0', back: '10.1.0.0/24' },
       { link: second, name: 'second', left: '10.1.0', back: '10.2.0.0/24' },
@@ -54,9 +57,11 @@ t.test(
         const [peer] = (await node.report()).diagnostics.peers
         t.match(peer?.endpoint, `tcp://${left}.`, `${node.name} talks on the other segment`)
       }
+
       link.heal()
       await Promise.all([alice, bob].map((node) => hearsOn(node, back, 3)))
     }
+
     await settle(t, alice, bob)
     for (const story of [alice.story(bob), bob.story(alice)]) {
       t.ok(story.filter((line) => line === 'enter').length <= 3, 'each cut is an exit at most')
@@ -72,11 +77,13 @@ t.test('a machine on two segments tells each its address there', { buffered: tru
   b.plug(one, { name: 'eth0', address: '10.1.0.2/24' })
   b.plug(two, { name: 'eth1', address: '10.2.0.2/24' })
   c.plug(two, { name: 'eth0', address: '10.2.0.3/24' })
+
   // By gossip over the middle, the ends get endpoints that they cannot reach.
   const bob = await b.node({ name: 'bob', gossipBind: 'tcp://*:5671' })
   const alice = await a.node({ name: 'alice', gossipConnect: 'tcp://10.1.0.2:5671' })
   const carol = await c.node({ name: 'carol', gossipConnect: 'tcp://10.2.0.2:5671' })
   await Promise.all([meet(alice, bob), meet(carol, bob)])
+
   for (const [node, endpoint] of [
     [alice, 'tcp://10.1.0.2:'],
     [carol, 'tcp://10.2.0.2:'],
@@ -84,11 +91,13 @@ t.test('a machine on two segments tells each its address there', { buffered: tru
     const [enter] = node.events(bob, 'enter')
     t.match(enter?.endpoint, endpoint, `${node.name} is told where the middle is for it`)
   }
+
   await Promise.all([talk(alice, bob), talk(carol, bob)])
   await Promise.all([alice, bob, carol].map((node) => node.beacons(5)))
   t.same(await alice.peers(), ['bob'])
   t.same(await carol.peers(), ['bob'])
   t.same(await bob.peers(), ['alice', 'carol'])
+
   for (const [node, other] of [
     [alice, carol],
     [carol, alice],
@@ -99,6 +108,7 @@ t.test('a machine on two segments tells each its address there', { buffered: tru
       ),
     )
   }
+
   t.equal(await settle(t, alice, bob), 0, 'nothing is lost')
   t.equal(await settle(t, carol, bob), 0, 'nor here')
   t.same([alice.story(bob), carol.story(bob)], [['enter'], ['enter']])
@@ -111,6 +121,7 @@ t.test(
     const network = new Network(t)
     const [real, docker] = [network.segment('real'), network.segment('docker')]
     const [a, b, box] = [network.machine('a'), network.machine('b'), network.machine('box')]
+
     // All of these exist before the real network, and come first in any order of names and addresses.
     a.bridge('br-1234567890ab', '10.18.0.1/16')
     a.plug(docker, { name: 'docker0', address: '10.0.0.1/16' })
@@ -121,6 +132,7 @@ t.test(
     a.plug(real, { name: 'wlan0', address: '192.168.1.1/24' })
     b.plug(real, { name: 'wlan0', address: '192.168.1.2/24' })
     box.plug(docker, { name: 'eth0', address: '10.0.0.2/16' })
+
     const alice = await a.node({ name: 'alice' })
     const bob = await b.node({ name: 'bob' })
     await meet(alice, bob)
@@ -128,6 +140,7 @@ t.test(
     t.same(await alice.peers(), ['bob'])
     t.match(alice.endpoint, 'tcp://192.168.1.1:')
     t.match(bob.events(alice, 'enter')[0]?.endpoint, 'tcp://192.168.1.1:', 'which is what it tells')
+
     const { diagnostics } = await alice.report()
     const { chosen = [], skipped = [] } = diagnostics.interface ?? {}
     t.match(chosen, [{ name: 'wlan0', reason: 'it reaches a network' }])
@@ -143,6 +156,7 @@ t.test(
       lo: /loopback/,
     })
     t.notMatch(diagnostics.beacon?.to.join(' '), /\b(10|169\.254)\./, 'where nothing is beaconed')
+
     const boxed = await box.node({ name: 'boxed' })
     await meet(alice, boxed)
     t.match(boxed.events(alice, 'enter')[0]?.endpoint, 'tcp://10.0.0.1:')

@@ -19,6 +19,7 @@ function quietMachines(network: Network, segment: Segment, count: number): Machi
 t.test('gossip and mDNS work where broadcasts are lost', { buffered: true }, async (t) => {
   const network = new Network(t)
   const machines = quietMachines(network, network.segment('one'), 6)
+
   const gossip = { gossipConnect: 'tcp://10.1.0.4:5671' }
   const options = [
     { name: 'beacon1' },
@@ -37,6 +38,7 @@ t.test('gossip and mDNS work where broadcasts are lost', { buffered: true }, asy
     Talker,
     Talker,
   ]
+
   await Promise.all([meet(gossip1, gossip2), meet(mdns1, mdns2)])
   await Promise.all(nodes.map((node) => node.beacons(5)))
   for (const node of [beacon1, beacon2]) {
@@ -44,6 +46,7 @@ t.test('gossip and mDNS work where broadcasts are lost', { buffered: true }, asy
     t.match(diagnostics, { peers: [], beacon: { heard: { alive: 0 }, sendErrors: 0 } })
     t.ok((diagnostics.beacon?.heard.own ?? 0) > 0, `${node.name} hears itself, and nobody else`)
   }
+
   t.same(await gossip1.peers(), ['gossip2'])
   t.same(await mdns1.peers(), ['mdns2'])
   await Promise.all([talk(gossip1, gossip2), talk(mdns1, mdns2)])
@@ -112,10 +115,12 @@ for (const { what, ofAlice, ofBob } of [
     b.plug(one, { name: 'eth0', address: '10.1.0.2/24' })
     c.plug(one, { name: 'eth0', address: '10.1.0.3/24' })
     for (const machine of [a, b, c]) machine.dropBroadcasts('eth0')
+
     const alice = await a.node({ name: 'alice', ...ofAlice })
     const bob = await b.node({ name: 'bob', ...ofBob })
     await meet(alice, bob)
     await talk(alice, bob)
+
     const from = performance.now()
     link.address('10.1.0.77/24')
     await hearEachOther(alice, bob)
@@ -123,6 +128,7 @@ for (const { what, ofAlice, ofBob } of [
     await alice.waits('it has moved', ({ diagnostics }) => {
       return diagnostics.endpoint?.startsWith('tcp://10.1.0.77:') === true
     })
+
     const carol = await c.node({ name: 'carol', ...ofAlice })
     await meet(alice, bob, carol)
     for (const node of [bob, carol]) {
@@ -131,6 +137,7 @@ for (const { what, ofAlice, ofBob } of [
         return peer?.endpoint.startsWith('tcp://10.1.0.77:') === true
       })
     }
+
     await settle(t, alice, bob)
     t.ok(alice.story(bob).length <= 3, 'one exit at most')
     t.ok(bob.story(alice).length <= 3, 'here too')
@@ -213,6 +220,7 @@ t.test('all nodes forget a machine that lost its power', { buffered: true }, asy
   ]
   const dying = network.machine('dying')
   const link = dying.plug(segment, { name: 'eth0', address: '10.1.0.9/24' })
+
   const gossipConnect = ['tcp://10.1.0.1:5671', 'tcp://10.1.0.2:5671']
   const hubs = [
     await m1.node({ ...IMPATIENT, name: 'first', gossipBind: 'tcp://*:5671', gossipConnect }),
@@ -221,6 +229,7 @@ t.test('all nodes forget a machine that lost its power', { buffered: true }, asy
   const alice = await m3.node({ ...IMPATIENT, name: 'alice', gossipConnect })
   const bob = await dying.node({ ...IMPATIENT, name: 'bob', gossipConnect })
   await meet(...hubs, alice, bob)
+
   // The end of the process sends nothing either.
   link.cut()
   bob.child.kill('SIGKILL')
@@ -228,6 +237,7 @@ t.test('all nodes forget a machine that lost its power', { buffered: true }, asy
   for (const node of [...hubs, alice]) await node.waits('bob is forgotten', forgets(bob))
   t.comment(`a node without power is forgotten after ${Math.round(performance.now() - from)} ms`)
   t.same(alice.story(bob), ['enter', 'exit expired'])
+
   const carol = await m4.node({ ...IMPATIENT, name: 'carol', gossipConnect })
   await meet(...hubs, alice, carol)
   t.same(carol.events(bob, 'enter'), [], 'and who comes later does not meet it')

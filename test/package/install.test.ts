@@ -114,13 +114,16 @@ t.test('npm install builds again only if a source has changed', async (t) => {
   for (const name of [PREPARE, 'rollup.config.mjs', 'tsconfig.json', 'tsconfig.build.json']) {
     cpSync(join(ROOT, name), join(folder, name))
   }
+
   const isBuilt = async () => {
     const { code, stderr } = await runProgram(folder, process.execPath, [PREPARE])
     t.equal(code, 0, stderr)
     return stderr.includes('building')
   }
+
   t.ok(await isBuilt())
   t.notOk(await isBuilt())
+
   const now = new Date()
   utimesSync(join(folder, 'src/index.ts'), now, now)
   t.ok(await isBuilt())

@@ -121,6 +121,7 @@ for (const command of [[process.execPath], ...commandsIn(LYRE_OTHER_NODEJS)]) {
       `${SPOKEN}\n`,
       'require() in a CommonJS project, encrypted',
     )
+
     // With an emulated processor, each takes half a minute.
     if (emulated) return
     quiet(t, await talk(commonjs, command, 'dynamic.cjs'), `${SPOKEN}\n`, 'import() in CommonJS')
@@ -136,6 +137,7 @@ for (const command of [[process.execPath], ...commandsIn(LYRE_OTHER_NODEJS)]) {
       `${SPOKEN}\n`,
       'require() in an ESM project',
     )
+
     quiet(t, await run(commonjs, command, ['sim.cjs']), 'function function\n', 'other entries')
     quiet(t, await run(module, command, ['sockets.mjs']), 'hello true\n', 'sockets')
     quiet(t, await run(module, command, ['sockets-5.mjs']), 'hello true true\n', 'version 5')

@@ -156,6 +156,7 @@ t.test('a bundler makes a program one independent file', async (t) => {
       `${bundler} makes ${target}`,
     )
   }
+
   const sealed = [join(folder, 'esbuild.mjs'), String(otherPort), 'sealed']
   t.match(
     await runProgram(folder, process.execPath, sealed),

@@ -199,6 +199,7 @@ t.test('the types work with the strictest settings', async (t) => {
     export const node: Lyre = createLyre(options)
     export const waiting = node.waitForPeers(1, { timeoutMs: undefined, group: environment['GROUP'] })`
   write(project, { 'strictest.mts': program })
+
   const strictest = {
     allowUnreachableCode: false,
     allowUnusedLabels: false,
@@ -214,6 +215,7 @@ t.test('the types work with the strictest settings', async (t) => {
     noUnusedParameters: true,
     verbatimModuleSyntax: true,
   }
+
   t.same(
     await compile(TYPESCRIPT, { ...BARE, ...strictest, module: 'nodenext' }, ['strictest.mts']),
     { code: 0, stdout: '' },
@@ -279,6 +281,7 @@ t.test('each value that require() returns has a type', async (t) => {
       export const values = [${names.join(', ')}]`
     for (const extension of ['cts', 'mts']) programs[`all/${entry}.${extension}`] = program
   }
+
   write(project, programs)
   t.same(await compile(TYPESCRIPT, { ...BARE, module: 'node16' }, Object.keys(programs)), {
     code: 0,

@@ -96,6 +96,7 @@ t.test('a wrong setting is refused with its line and with advice', async (t) => 
   const secret = pump({ secrets: ['TOKEN'] })
   const env = { TOKEN: 'value' }
   const beside = (others: object): object => ({ machines: { ...BASE.machines, ...others } })
+
   // The second item is on the wrong line, and on no later one.
   for (const [changes, mark, advice] of [
     [{ biuld: 'tsc' }, 'biuld', 'did you mean build'],

@@ -65,6 +65,7 @@ function complaintsOf(programs: readonly Program[]): string[] {
   const { config } = ts.readConfigFile(`${ROOT}/tsconfig.json`, ts.sys.readFile)
   const { options } = ts.parseJsonConfigFileContent(config, ts.sys, ROOT)
   Object.assign(options, { noUnusedLocals: false, noPropertyAccessFromIndexSignature: false })
+
   const texts = new Map(programs.map(({ path, text }) => [`${ROOT}${path}`, text]))
   const host = ts.createCompilerHost(options)
   const { fileExists, readFile, getSourceFile } = host
@@ -76,6 +77,7 @@ function complaintsOf(programs: readonly Program[]): string[] {
     if (!declarations.has(path)) declarations.set(path, getSourceFile(path, version, ...rest))
     return declarations.get(path)
   }
+
   const program = ts.createProgram([...texts.keys()], options, host)
   return [...texts.keys()].flatMap((path) => {
     const source = program.getSourceFile(path)
@@ -211,12 +213,14 @@ t.test('the table of codes has each code', async (t) => {
           /(\.(note|lose|raise)\((this, )?|progress\(\{ code: |progressOf\()\s*'[a-z-]+'/g,
         ) ?? [],
     )
+
   // A finding in one line also contains its severity.
   const severities = ['problem', 'warning', 'note', 'ok']
   const codes = Array.from(
     `${union}${lines}${raised}`.matchAll(/'([a-z-]+)'/g),
     ([, code = '']) => code,
   )
+
   t.ok(codes.length > 40, 'there is something to look for')
   t.same(
     codes.filter(

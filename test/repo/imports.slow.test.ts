@@ -61,6 +61,7 @@ t.test('each kind of forbidden import is found, also if it imports only a type',
     mkdirSync(join(root, dirname(path)), { recursive: true })
     writeFileSync(join(root, path), text, { flag: 'a' })
   }
+
   for (const [from, to] of PLANTED) {
     const isFile = to.endsWith('.ts')
     if (isFile) write(to, '')
@@ -68,11 +69,13 @@ t.test('each kind of forbidden import is found, also if it imports only a type',
   }
   // The way back of the circle, which is reported once.
   write('src/base/d.ts', "import type { A } from './c.ts'\n")
+
   const command = resolve('node_modules/.bin/depcruise')
   const folders = new Set(PLANTED.map(([from]) => from.split('/')[0]))
   const flags = ['--config', resolve('.dependency-cruiser.mjs'), '--output-type', 'json']
   const { stdout } = spawnSync(command, [...flags, ...folders], { cwd: root, encoding: 'utf8' })
   const { violations } = JSON.parse(stdout).summary
+
   for (const [from, to, rule] of PLANTED) {
     const names = violations.filter((one) => one.from === from).map((one) => one.rule.name)
     t.ok(

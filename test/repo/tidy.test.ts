@@ -105,6 +105,7 @@ t.test('files that no other file imports are found', async (t) => {
     file('test/support/a.ts', ''),
     file('test/support/lonely.ts', ''),
   ]
+
   t.match(checkOrphans(tree), [
     /^protocol\/b\.ts: no test in test\/protocol/,
     /^protocol\/lonely\.ts/,

@@ -104,6 +104,7 @@ class Network {
       const wanted = others.map(({ lyre }) => `${lyre.uuid} ${lyre.ownGroups().sort()}`).sort()
       const seen = lyre.peers().map(({ uuid, groups }) => `${uuid} ${[...groups].sort()}`)
       if (seen.sort().join() !== wanted.join()) complaints.push(`sees ${seen}, not ${wanted}`)
+
       let missing = 0
       for (const other of others) {
         const isBetween = (line: string) => line.startsWith(`${lyre.uuid} ${other.lyre.uuid}`)
@@ -114,6 +115,7 @@ class Network {
         const { length } = [...faulty.ends].filter((end) => end.remoteAddress === other.address)
         if (length > 2) complaints.push(`${length} connections with ${other.address}`)
       }
+
       const { messages, counters } = lyre.diagnostics()
       const { sent, waiting, unconfirmed, confirmed, lost } = messages
       if (missing > lost) complaints.push(`${missing} are missing, and ${lost} count as lost`)
@@ -121,6 +123,7 @@ class Network {
       if (sent !== sum) complaints.push(`${sent} messages became ${sum}`)
       if ('message-while-held' in counters) complaints.push('a held connection was read')
     }
+
     return complaints
   }
 
@@ -238,6 +241,7 @@ const whisper = fc.tuple(fc.constant('whisper'), who, who, fc.nat(5))
 function troublesOf(network: Network) {
   const { simulation, members, walled } = network
   const at = (index: number) => members[index % members.length]
+
   return {
     pass: (ms) => simulation.run(ms),
     cut: (index, notice) => network.cut(index, notice),

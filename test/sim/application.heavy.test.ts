@@ -43,10 +43,13 @@ for (const fidelity of FIDELITIES) {
         }
       }
     })()
+
     const thanked: number[] = []
     ada.on('whisper', () => thanked.push(simulation.now))
+
     await Promise.all([ada.start(), bob.start()])
     await simulation.runUntil(ada.waitForPeers(1))
+
     const sentAt: number[] = []
     for (let count = 0; count < 3; count++) {
       await simulation.run(1_000)
@@ -54,11 +57,13 @@ for (const fidelity of FIDELITIES) {
       ada.whisper(bob.uuid, `number ${count}`)
     }
     await simulation.run(1_000)
+
     t.equal(heard.length, 3)
     for (const [index, at] of thanked.entries()) {
       const tookMs = at - (sentAt[index] as number)
       t.ok(tookMs > 1 && tookMs < 20, `${tookMs} ms there and back`)
     }
+
     await simulation.stop()
     await loop
   })
@@ -144,12 +149,14 @@ for (const fidelity of FIDELITIES) {
       const { simulation, ada, bob } = await pair(fidelity)
       await Promise.all([ada.start(), bob.start()])
       await simulation.runUntil(ada.waitForPeers(1))
+
       const sentAt: number[] = []
       const tookMs: number[] = []
       bob.on('whisper', ({ content }) => {
         if (text(content) !== `${tookMs.length}`) t.fail('out of order')
         tookMs.push(simulation.now - (sentAt[tookMs.length] as number))
       })
+
       simulation.setLinks({ loss })
       for (let count = 0; count < 200; count++) {
         sentAt.push(simulation.now)
@@ -157,10 +164,12 @@ for (const fidelity of FIDELITIES) {
         await simulation.run(10)
       }
       await simulation.runUntil(() => tookMs.length === 200)
+
       simulation.setLinks({})
       await simulation.stop()
       return Math.max(...tookMs)
     }
+
     t.ok((await slowestMs(0)) < 10)
     t.ok((await slowestMs(0.05)) > 200)
     t.ok((await slowestMs(0.3)) > 1_000)
@@ -236,6 +245,7 @@ t.test('a wrong argument is a UsageError that names it', async (t) => {
   bad({ seed: 1, links: { windowBytes: 1.5 } }, /links\.windowBytes/)
   bad({ seed: 1, links: { broadcast: 'no' } }, /links\.broadcast/)
   bad({ seed: 1, links: { colour: 1 } }, /no option colour of links/)
+
   const simulation = new Simulation({ seed: 1 })
   const lyre = simulation.createLyre()
   const stranger = new Simulation({ seed: 1 }).createLyre()
@@ -257,11 +267,14 @@ t.test('a wrong argument is a UsageError that names it', async (t) => {
   ] as const) {
     t.throws(act, { name: 'UsageError', message })
   }
+
   await lyre.start()
   t.throws(() => simulation.restart(lyre), { name: 'UsageError', message: /this node is running/ })
   t.throws(() => simulation.restart(lyre, { keepName: true } as never), /keepName/)
+
   simulation.createLyre({}, { machine: 'one', subnet: 'lan' })
   t.throws(() => simulation.createLyre({}, { machine: 'one', subnet: 'wan' }), /on subnet lan/)
+
   await t.rejects(simulation.run(Number.NaN), /ms has to be/)
   await simulation.stop()
 })

@@ -28,6 +28,7 @@ for (const fidelity of FIDELITIES) {
         const ada = simulation.createLyre({ name: 'ada', seeds }, { subnet: 'left' })
         const bob = simulation.createLyre({ name: 'bob', seeds }, { subnet: 'right' })
         const story = storyOf(ada)
+
         for (const node of [ada, bob, hall]) await node.start()
         await simulation.run(60_000)
         t.same(
@@ -40,6 +41,7 @@ for (const fidelity of FIDELITIES) {
           { lastReason: String },
         ])
         t.match(hall.diagnostics().seeds[0], { state: 'self' })
+
         simulation.crash(hall)
         await simulation.run(5_000)
         const again = simulation.restart(hall)
@@ -47,9 +49,11 @@ for (const fidelity of FIDELITIES) {
         await simulation.run(60_000)
         t.equal(again.peers().length, 2)
         t.match(story, ['enter hall', /^exit hall/, 'enter hall'])
+
         await simulation.stop()
         return simulation.digest()
       }
+
       t.equal(await play(), await play(), 'each time the same')
     },
   )
@@ -60,16 +64,19 @@ for (const fidelity of FIDELITIES) {
       const ada = simulation.createLyre({ name: 'ada' })
       const bob = simulation.createLyre({ name: 'bob', state: 'bob', keepUuid }, { machine: 'pi' })
       const story = storyOf(ada)
+
       await ada.start()
       await bob.start()
       await simulation.run(5_000)
       t.match(ada.peers(), [{ headers: { 'X-LYRE-ID': bob.stableId, 'X-LYRE-INCARNATION': '1' } }])
+
       simulation.crash(bob)
       const again = simulation.restart(bob)
       simulation.moveTo(again)
       await again.start()
       t.equal(again.uuid === bob.uuid, keepUuid)
       await simulation.run(3_000)
+
       // With a new uuid it is a new peer, which enters before the old one expires.
       const wanted = keepUuid
         ? ['enter bob', /^exit bob (link|restart)$/, 'enter bob']
@@ -82,6 +89,7 @@ for (const fidelity of FIDELITIES) {
         headers: { 'X-LYRE-INCARNATION': '2' },
       })
       t.equal(ada.peersByName('bob').length, 1)
+
       await simulation.stop()
     }
   })

@@ -44,6 +44,7 @@ async function createBob(
     drain: () => {},
     close: () => to().end(),
   })
+
   const mailboxPort = 5_681
   const at = { address: '0.0.0.0', port: mailboxPort }
   await host.streams.listen(at, (near) => {
@@ -57,6 +58,7 @@ async function createBob(
     )
     return passing(() => far, change)
   })
+
   const card = host.interfaces().find(({ loopback }) => !loopback)
   const advertise = `tcp://${card?.address}:${mailboxPort}`
   const place = { subnet: 'attic' }
@@ -74,13 +76,16 @@ t.test('a contact outlives data that was changed on its way (curve.md 6.6)', asy
       if (damagesLeft-- > 0) bytes[place] = (bytes[place] as number) ^ 0xff
     })
     const ada = simulation.createLyre({ networkKey, seeds: [bob.endpoint as string] })
+
     const heard: string[] = []
     const exits: string[] = []
     bob.on('whisper', ({ content }) => heard.push(text(content)))
     for (const node of [ada, bob]) node.on('exit', ({ cause }) => exits.push(cause))
+
     await ada.start()
     await simulation.runUntil(ada.waitForPeers(1))
     await simulation.run(1_000)
+
     damagesLeft = 1
     for (const word of ['one', 'two', 'three']) {
       ada.whisper(bob.uuid, word)
@@ -88,6 +93,7 @@ t.test('a contact outlives data that was changed on its way (curve.md 6.6)', asy
     }
     // If the size is wrong, the link waits for the rest.
     await simulation.run(40_000)
+
     t.ok(damagesLeft <= 0)
     t.same([heard, exits], [['one', 'two', 'three'], []], `byte ${place}`)
     await simulation.stop()

@@ -55,6 +55,7 @@ for (const { seed, beforeMs, outMs } of [
     if (ada === undefined || bob === undefined) throw new Error('there are two')
     await Promise.all([ada.start(), bob.start()])
     await simulation.runUntil(() => ada.peers().length === 1 && bob.peers().length === 1)
+
     const told = new Told(simulation)
     const said = { alice: 0, bob: 0 }
     const talkFor = async (ms: number) => {
@@ -64,12 +65,14 @@ for (const { seed, beforeMs, outMs } of [
         await simulation.run(20)
       }
     }
+
     await talkFor(beforeMs)
     simulation.unplug(ada)
     await talkFor(outMs)
     simulation.plug(ada)
     await talkFor(8_000)
     await simulation.run(5_000)
+
     t.same(exitsOf(told), [])
     const heard = (by: string) =>
       told.all.filter((line) => line.includes(`${by} < `) && /whisper/.test(line))
@@ -111,12 +114,14 @@ for (const fidelity of FIDELITIES) {
         peer && (peer.endpoint.startsWith('tcp://10.0.') ? 'left' : 'right')
       const used = subnetOf(ada.peer(bob.uuid)) as string
       const other = lyres[used === 'left' ? 3 : 2] as Lyre
+
       const failedAt = simulation.now
       fail(simulation, used)
       const isMoved = (peer: Peer | undefined) =>
         peer?.state === 'entered' && subnetOf(peer) !== used
       await simulation.runUntil(() => isMoved(ada.peer(bob.uuid)) && isMoved(bob.peer(ada.uuid)))
       t.ok(simulation.now - failedAt < 8_000, `${simulation.now - failedAt} ms`)
+
       await simulation.run(20_000)
       t.same(
         exitsOf(told).filter((line) => line.includes(other.name)),
@@ -124,6 +129,7 @@ for (const fidelity of FIDELITIES) {
         'nobody who is on the other one alone notices',
       )
       t.equal((await talk(simulation, told, [ada, bob, other])).length, 6)
+
       simulation.switch(used, true)
       simulation.plug(ada, used)
       await simulation.run(60_000)
@@ -135,6 +141,7 @@ for (const fidelity of FIDELITIES) {
         lyres.map((lyre) => lyre.peers().length),
         [3, 3, 2, 2],
       )
+
       await simulation.stop()
     })
   }
@@ -224,12 +231,14 @@ for (const fidelity of FIDELITIES) {
         const { simulation, told, lyres } = await village(fidelity, places)
         const [ada, bob, eve] = lyres as [Lyre, Lyre, Lyre]
         const traces: string[] = []
+
         simulation.pause(ada, { by })
         await simulation.run(60_000)
         simulation.crash(eve)
         await simulation.run(3_540_000)
         t.match(told.take('bob', 'ada'), ['evasive', 'silent', 'exit expired'])
         told.take('ada', 'bob')
+
         simulation.resume(ada)
         const wokeAt = simulation.now
         const isWhole = () =>
@@ -238,6 +247,7 @@ for (const fidelity of FIDELITIES) {
           told.take('ada', 'bob').includes('enter')
         await simulation.runUntil(isWhole)
         t.ok(simulation.now - wokeAt < 5_000, `${simulation.now - wokeAt} ms`)
+
         await simulation.run(34_000)
         t.match(told.take('ada', 'eve').at(-1), /^exit/, 'who died meanwhile leaves in its time')
         t.same(traces, [])
@@ -264,11 +274,13 @@ t.test('datagrams with a wrong address close no connection', async (t) => {
   const links = { latencyMs: 150, jitterMs: 50, loss: 0.02 }
   const { simulation, told, lyres } = await village('wire', { ada: BOTH, bob: BOTH }, { links })
   const [ada, bob] = lyres as [Lyre, Lyre]
+
   const stranger = simulation.createHost({ machine: 'mallory', subnet: BOTH })
   const interfaces = stranger.interfaces().filter(({ loopback }) => !loopback)
   // An address without an answer, and a port without a server.
   const handlers = { open() {}, receive() {}, drain() {}, close() {} }
   const deaf = await stranger.streams.listen({ address: '0.0.0.0', port: 9_000 }, () => handlers)
+
   const random = simulation.random.fork('lies')
   for (const { address } of interfaces) {
     const broadcast = address.replace(/\.\d+\.\d+$/, '.255.255')
@@ -282,6 +294,7 @@ t.test('datagrams with a wrong address close no connection', async (t) => {
     }
     lie()
   }
+
   let heard = 0
   for (const lyre of lyres) lyre.on('whisper', () => heard++)
   for (let second = 0; second < 600; second++) {
@@ -290,6 +303,7 @@ t.test('datagrams with a wrong address close no connection', async (t) => {
     await simulation.run(1_000)
   }
   await simulation.run(5_000)
+
   t.same(exitsOf(told), [])
   t.equal(heard, 1_200)
   t.ok((ada.diagnostics().counters['endpoint-changed'] ?? 0) > 100, 'they were heard')

@@ -75,6 +75,7 @@ for (const fidelity of FIDELITIES) {
       gossipBind: 'tcp://*:5671',
     })
     await hub.start()
+
     const gossipConnect = `tcp://${new URL(hub.endpoint ?? '').hostname}:5671`
     const seeds = hub.endpoint as string
     const by = { gossip: { gossipConnect }, seed: { seeds }, mdns: { mdns: true } }
@@ -90,6 +91,7 @@ for (const fidelity of FIDELITIES) {
       const stopped = Object.values(nodes).map((node) => node.stop())
       await Promise.all([simulation.run(2_000), ...stopped])
     }
+
     await simulation.stop()
   })
 }
@@ -122,8 +124,10 @@ t.test('a node outside of our network is a warning with its reason', async (t) =
     })
     return lyre
   })
+
   for (const lyre of named) await lyre.start()
   await simulation.run(1_000)
+
   const [ada, eve, joe] = ['ada', 'eve', 'joe'].map((name) =>
     warnings.filter((warning) => warning.startsWith(name)).sort(),
   )

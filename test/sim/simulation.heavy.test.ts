@@ -17,6 +17,7 @@ async function tellStory(
   const links = { loss: 0.2, duplicate: 0.1, reorder: 0.1, damage: 0.05, jitterMs: 2 }
   const simulation = new Simulation({ seed, fidelity, links })
   if (observer !== undefined) simulation.observe(observer)
+
   const lyres = ['ada', 'bob', 'eve'].map((name) => simulation.createLyre({ name }))
   for (const lyre of lyres) {
     lyre.join('CHAT')
@@ -27,11 +28,13 @@ async function tellStory(
     await simulation.sleep(10)
     bob.whisper(peer, 'heard')
   })
+
   await simulation.runUntil(ada.waitForPeers(2))
   ada.shout('CHAT', content)
   await simulation.run(2_000)
   simulation.crash(eve)
   await simulation.run(40_000)
+
   await simulation.stop()
   return simulation.digest()
 }
@@ -82,17 +85,20 @@ t.test('both fidelities give the same events in the same order for each pair', a
       ReturnType<Simulation['createLyre']>,
       ReturnType<Simulation['createLyre']>,
     ]
+
     ada.join('A')
     ada.join('B')
     await ada.start()
     await bob.start()
     await simulation.run(3_000)
+
     bob.join('A')
     await simulation.run(50)
     for (let index = 0; index < 5; index++) bob.shout('A', `number ${index}`)
     ada.whisper(bob.uuid, ['two', 'frames'])
     await eve.start()
     await simulation.run(3_000)
+
     ada.leave('A')
     eve.join('B')
     await simulation.run(50)
@@ -100,24 +106,29 @@ t.test('both fidelities give the same events in the same order for each pair', a
     bob.shout('A', 'to nobody')
     ada.whisper(eve.uuid, 'x'.repeat(300_000))
     await simulation.run(1_000)
+
     simulation.pause(bob)
     await simulation.run(10_000)
     simulation.resume(bob)
     await simulation.run(5_000)
+
     simulation.crash(eve)
     await simulation.run(40_000)
     const again = simulation.restart(eve)
     await again.start()
     await simulation.run(5_000)
+
     await simulation.runUntil(bob.stop())
     await simulation.run(1_000)
     await bob.start()
     await simulation.run(5_000)
     simulation.reset(ada, bob)
     await simulation.run(10_000)
+
     told.push(heard.pairs)
     await simulation.stop()
   }
+
   t.ok(told[0]?.every(([, events]) => events.length > 0) && (told[0]?.length ?? 0) >= 6)
   t.same(told[1], told[0])
 })
@@ -152,6 +163,7 @@ for (const fidelity of FIDELITIES) {
       simulation.partition([[ada], [bob]])
       const codes: string[] = []
       ada.on('warning', ({ causes }) => codes.push(...causes.map(({ code }) => code)))
+
       await ada.start()
       await bob.start()
       await simulation.run(60_000)
@@ -159,11 +171,13 @@ for (const fidelity of FIDELITIES) {
       await simulation.run(20_000)
       simulation.crash(bob, { by: 'kill' })
       await simulation.run(9_000)
+
       const warnings = told.all.filter((line) => line.endsWith('ada < - warning'))
       await simulation.run(60_000)
       await simulation.stop()
       return { early: warnings, all: told.all.filter((line) => /ada .*warning/.test(line)), codes }
     }
+
     const { early, all, codes } = await lonely()
     t.match(early, [/^1000\d\.?\d* ada/], 'once while it is alone')
     t.equal(all.length, 2, 'and again after somebody had been there')

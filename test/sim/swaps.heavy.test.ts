@@ -10,6 +10,7 @@ async function swap(seed: number, { reset, gapMs, hasOnePort }) {
   const lyres = ['ada', 'bob', 'cy'].map((name, index) =>
     simulation.createLyre({ name, mailboxPort: 50_000 + (hasOnePort ? 0 : index) }),
   )
+
   const exits: string[] = []
   let missing = 0
   for (const lyre of lyres) {
@@ -19,6 +20,7 @@ async function swap(seed: number, { reset, gapMs, hasOnePort }) {
     await simulation.run(simulation.random.below(2_000))
   }
   await simulation.run(3_000 + simulation.random.below(2_000))
+
   const talk = async (ms: number) => {
     for (let at = 0; at < ms; at += 250) {
       for (const from of lyres) {
@@ -30,6 +32,7 @@ async function swap(seed: number, { reset, gapMs, hasOnePort }) {
       await simulation.run(250)
     }
   }
+
   const [ada, bob] = lyres
   const [ours, theirs] = [ada, bob].map(({ endpoint }) => new URL(endpoint).hostname)
   simulation.moveTo(ada, undefined, { reset })
@@ -38,6 +41,7 @@ async function swap(seed: number, { reset, gapMs, hasOnePort }) {
   simulation.moveTo(ada, theirs, { reset })
   await talk(10_000)
   await simulation.run(10_000)
+
   return { exits, missing }
 }
 

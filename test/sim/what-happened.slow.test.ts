@@ -36,9 +36,11 @@ function whatHappened(lines: readonly LogLine[]): Happened[] {
     .filter((line) => line.event === 'record')
     .sort((one, other) => one.time - other.time)
   const nodes = nodesOf(records)
+
   // 1: all records are equally late, so the network is slow.
   const far = nodes.filter(({ lines }) => lines.every(({ offsetMs }) => offsetMs > FAR_MS))
   if (2 * far.length > nodes.length) return ['slow']
+
   const happened = new Set<Happened>()
   const explained = new Set<string>()
   const explain = ({ uuid }: NodeLog, what: Happened) => {
@@ -51,6 +53,7 @@ function whatHappened(lines: readonly LogLine[]): Happened[] {
     else if (isGone(node, records)) explain(node, isKilled(node, records) ? 'killed' : 'power')
     else if (node.lines.some(({ record }) => record.event === 'late')) explain(node, 'asleep')
   }
+
   // 5: a silent node that neither ended nor slept is cut off.
   const quiet = records.filter(
     ({ node, record: { event, peer } }) =>
@@ -60,6 +63,7 @@ function whatHappened(lines: readonly LogLine[]): Happened[] {
   )
   const cut = cutOf(quiet, new Set(nodes.map(({ name }) => name)).size)
   if (cut !== undefined) happened.add(cut)
+
   // 6: connections broke, and no peer was silent.
   const isReset = records.some((line) => fieldOf(line, 'type') === 'link-lost')
   if (happened.size === 0 && isReset) happened.add('reset')

@@ -55,6 +55,7 @@ t.test(
     const simulation = simulate(t)
     const hub = await startHub(simulation)
     const warnings = warningsOf(hub)
+
     const socketType = 'DEALER'
     const others = new Map([[LEASE_PROPERTY, new Uint8Array()]])
     const mechanism = new NullMechanism({ socketType, others })
@@ -77,8 +78,10 @@ t.test(
         close() {},
       },
     )
+
     await simulation.run(14_000)
     t.same(warnings, [])
+
     await simulation.run(60_000)
     t.equal(warnings.length, 1)
     t.match(warnings[0], /^gossip reports a node at "tcp:\/\/pi:7".*host name.*--advertise/)
@@ -94,6 +97,7 @@ async function twoSubnets(simulation: Simulation) {
     await node.start()
     return node
   }
+
   const nodes: Lyre[] = []
   for (const [side, subnet] of ['one', 'two'].entries()) {
     const host = simulation.createHost({ subnet })
@@ -109,6 +113,7 @@ async function twoSubnets(simulation: Simulation) {
     )
     for (let count = 0; count < 4; count++) nodes.push(await start(subnet))
   }
+
   return { router, sockets, nodes, start }
 }
 

@@ -141,10 +141,12 @@ export class Broker {
       else clock.schedule(1, () => inbox.shift()())
     }
     const emit = (...args) => tell(() => emitter.emit(...args))
+
     const id = this.onlyId ?? options.clientId
     const lets = (kind, topic) =>
       inbox.length < this.queueMax && !this.drops({ to: id, kind, topic })
     const client = { id, will: options.will, subscriptions: new Map(), emit, lets }
+
     const write = (bytes, act) => {
       stream.writableLength += bytes
       const read = () => {
@@ -153,11 +155,13 @@ export class Broker {
       }
       this.#clock.soon(() => (this.#unread ? this.#unread.push(read) : read()))
     }
+
     const isDenied = (topic) => this.denied.some((filter) => matches(filter, topic))
     const answer = (kind, done, topic) =>
       lets(kind, topic) &&
       tell(() => done?.(isDenied(topic) ? failure(135, 'Not authorized') : undefined))
     let unconfirmed = 0
+
     this.#clock.soon(() => {
       if (this.#unread) return
       const isWrong = this.password !== undefined && options.password !== this.password
@@ -166,10 +170,12 @@ export class Broker {
           (isWrong ? failure(135, 'Connection refused: Not authorized') : undefined))
         : failure('ECONNREFUSED', 'connect ECONNREFUSED')
       if (error !== undefined) return emit('error', error)
+
       this.cut(client.id, 142)
       this.#clients.set(client.id, client)
       emit('connect', { properties: this.limits })
     })
+
     return Object.assign(emitter, {
       stream,
       publish: (topic, payload, { qos, retain, properties }, done) => {
@@ -188,6 +194,7 @@ export class Broker {
           this.requests.push(`${id} subscribe ${filter}`)
           answer('suback', done, filter)
           if (isDenied(filter)) return
+
           // mosquitto does not change this option of a subscription.
           const { rap } = client.subscriptions.get(filter) ?? given
           client.subscriptions.set(filter, { ...given, rap })

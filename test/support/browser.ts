@@ -20,16 +20,19 @@ export async function openBrowser(t: Test) {
       .find(existsSync)
   if (executablePath === undefined)
     throw new Error('these tests need chromium: apt-get install chromium')
+
   const rules = `MAP ${LAN_NAME} 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1`
   const browser = await chromium.launch({
     executablePath,
     args: [`--host-resolver-rules=${rules}`, '--no-proxy-server'],
   })
   t.teardown(() => browser.close())
+
   const context = await browser.newContext({ viewport: { width: 1280, height: 800 } })
   context.setDefaultTimeout(60_000)
   // tsx wraps the functions that tests pass to a page in this call.
   await context.addInitScript('globalThis.__name = (named) => named')
+
   const open = async (url: string): Promise<Page> => {
     const page = await context.newPage()
     page.on('pageerror', (error) => t.error(error))
@@ -40,6 +43,7 @@ export async function openBrowser(t: Test) {
     await page.goto(url)
     return page
   }
+
   return { context, open }
 }
 

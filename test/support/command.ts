@@ -211,6 +211,7 @@ async function callIn(
       return simulation.createCollector(options)
     },
   }
+
   const code = call(args, { ...io, network })
   await Promise.race([created, code])
   return simulation.runUntil(code, { timeoutMs: 3_600_000 })

@@ -8,6 +8,7 @@ export async function createSite(names, { seed = 1 } = {}) {
   const simulation = new Simulation({ seed })
   const networkKey = await simulation.createNetworkKey()
   let count = 0
+
   const site = {
     simulation,
     networkKey,
@@ -33,6 +34,7 @@ export async function createSite(names, { seed = 1 } = {}) {
       const former = site.nodes[name]
       const lyre = former ? simulation.restart(former) : simulation.createLyre({ name, networkKey })
       site.nodes[name] = lyre
+
       let startedAt = 0
       updates(lyre, 'G', {
         to: '/opt',
@@ -83,6 +85,7 @@ export async function createSite(names, { seed = 1 } = {}) {
       return lyre
     },
   }
+
   for (const name of names) await site.on(name)
   return site
 }

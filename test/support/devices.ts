@@ -51,12 +51,14 @@ async function found(machines: Machines, enforce: boolean) {
     name: 'laptop',
     enforce,
   })
+
   const networkKey = findKey(host, keyPathOf('laptop'))
   const owner = OwnDevice.find(host, networkKey, undefined) as OwnDevice
   owner.prepare(ciphers)
   const editor = new ListEditor(owner)
   const giveKey = (machine: string) =>
     writeKeyFile(hostOf(machine).storage, keyPathOf(machine), copyOfKey(networkKey, false))
+
   return {
     recoveryKey,
     keyPathOf,
@@ -75,6 +77,7 @@ async function found(machines: Machines, enforce: boolean) {
         { name, roles, nodes, invitation: '' },
         replace ? editor.find(name) : undefined,
       )
+
       const { network, entries } = owner.list
       giveKey(name)
       new OwnDevice(hostOf(name), path, pair, network).folder.write(entries.values())

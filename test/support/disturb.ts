@@ -16,6 +16,7 @@ export async function disturb(
   const node = nodes[index] as Lyre
   const ms = random.below(random.chance(0.2) ? 45_000 : 5_000)
   const fault = random.pick(['crash', 'partition', 'pause', 'suspend', 'reset', 'restart'] as const)
+
   // Its process may be computing.
   await simulation.runUntil(() => simulation.node(node).state === 'running')
   if (fault === 'pause' || fault === 'suspend') {

@@ -21,6 +21,7 @@ export class FaultyHost {
     this.silentCuts = silentCuts
     const { clock, streams, datagrams } = host
     const add = (stream: (handlers: StreamHandlers) => Stream) => new End(clock, this, stream)
+
     this.host = {
       ...host,
       streams: {

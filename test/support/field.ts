@@ -158,6 +158,7 @@ export class Field {
     const machine = random.pick(machines)
     const isAble = (node: SimulatedNode) =>
       node.machine === machine && node.state === 'running' && node.lyre?.state === 'started'
+
     const compute = (node: SimulatedNode | undefined, ms: number) => {
       if (this.#isCalm || node === undefined || !isAble(node)) return false
       this.counts.busy++
@@ -165,6 +166,7 @@ export class Field {
       simulation.schedule(ms, () => node.state === 'asleep' && simulation.resume(node.lyre as Lyre))
       return true
     }
+
     while (!this.#isCalm) {
       await simulation.sleep(random.below(stormMs / 4))
       const ms = random.between(BUSY_MS.min, BUSY_MS.max)
@@ -174,6 +176,7 @@ export class Field {
           hasBegun ||= compute(node, ms)
         },
       })
+
       await simulation.sleep(1_000)
       end()
       if (!hasBegun) compute(simulation.nodes.find(isAble), ms)
@@ -243,6 +246,7 @@ export async function failureInField(
     }
     define({ ...tools, problems, field: setField } as FieldTools)
   }, options)
+
   const plan = planScenario(played, { seed, calmMs })
   const begin = (simulation: Simulation) => {
     field.begin(simulation, { ...given, stormMs: plan.stormMs })

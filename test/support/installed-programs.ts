@@ -34,6 +34,7 @@ export function createPi(t, first: Behaviour, changes: Changes = {}) {
     const child = pid + 1
     const stat = (state: string) => `1 (a b) ${state} ${'0 '.repeat(18)}${startedAt * 100}`
     const isDead = pi.isStopped || age >= crashesAt
+
     pi.put('/proc/uptime', `${pi.seconds}.00 0`)
     pi.put(`/proc/${pid}/stat`, stat(isDead ? 'Z' : age < busyUntil ? 'R' : 'S'))
     if (age === 0) pi.put(`/proc/${child}/stat`, stat('S'))
@@ -89,6 +90,7 @@ export function createPi(t, first: Behaviour, changes: Changes = {}) {
       }
     },
   }
+
   pi.start()
   return pi
 }

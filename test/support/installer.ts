@@ -40,6 +40,7 @@ export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...opti
   let [store, share, installer, scope] = []
   let count = 0
   const seen = new Map()
+
   const machine = {
     ...{ simulation, ada, disk, run, home: `/opt/${home}` },
     steps: [],
@@ -67,6 +68,7 @@ export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...opti
     async open() {
       offers(lyre, 'G', (offer) => void seen.set(offer.id, offer))
       await lyre.start()
+
       store = createStore(lyre.disk, hash)
       machine.versions = new VersionStore({ store, storage: undefined }, '/opt', home)
       scope = Scope.overRestarts(lyre)
@@ -114,6 +116,7 @@ export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...opti
     asideOf: ({ putAside }) =>
       Object.fromEntries(putAside.map(({ name, path }) => [name, machine.read(path)])),
   }
+
   await ada.start()
   return machine
 }

@@ -55,10 +55,12 @@ class Programs {
     // Without a bus, no daemon of the desktop is started.
     const desktop = { DBUS_SESSION_BUS_ADDRESS: 'disabled:', NO_AT_BRIDGE: '1' }
     const env = { PATH, HOME: this.home, TMPDIR: this.home, ...desktop, ...variables }
+
     // setpriv ends the program also if this process is killed.
     const started = spawn('setpriv', ['--pdeathsig', 'TERM', program, ...args], { env })
     const child = new Child(started)
     this.#children.push(child)
+
     let port: number | undefined
     await eventually(`${program} is ready`, async () => {
       if (started.exitCode !== null) {

@@ -24,6 +24,7 @@ export function patternOf(type: PatternType, given: Partial<PatternOptions> = {}
     change: () => {},
     dismiss: (pipe) => dismissed.push(pipe),
   })
+
   /** @returns undefined if the pattern refuses the peer. */
   const tryPeer = (identity = '', pipe = pattern.attach()) => {
     if (pipe === undefined || !pattern.admit(pipe, bytesOf(identity))) return undefined
@@ -44,6 +45,7 @@ export function patternOf(type: PatternType, given: Partial<PatternOptions> = {}
         pattern.handleLoss(pipe)
       },
     }
+
     pipe.carrier = {
       offer: (frames) => !peer.isBlocked && peer.got.push(textOf(frames)) > 0,
       subscribe: ({ type, topic }) => peer.got.push(`${type} ${textOf([topic])}`),
@@ -53,6 +55,7 @@ export function patternOf(type: PatternType, given: Partial<PatternOptions> = {}
     pipe.flush()
     return peer
   }
+
   return {
     pattern,
     options,

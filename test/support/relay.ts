@@ -20,6 +20,7 @@ export async function openRelay(t: Pick<Test, 'teardown'>): Promise<Relay> {
   const mailboxPort = await freePort()
   const sockets = new Set<Socket>()
   const heard: Buffer[] = []
+
   const port = await serve(t, (socket) => {
     const inside = connect({ host: '127.0.0.1', port: mailboxPort, noDelay: true })
     socket.setNoDelay(true)
@@ -33,6 +34,7 @@ export async function openRelay(t: Pick<Test, 'teardown'>): Promise<Relay> {
     for (const side of [socket, inside]) side.on('data', (bytes: Buffer) => heard.push(bytes))
     socket.pipe(inside).pipe(socket)
   })
+
   return {
     mailboxPort,
     endpoint: `tcp://127.0.0.1:${port}`,

@@ -18,11 +18,13 @@ export async function household(
   const simulation = new Simulation({ seed: 1, fidelity: 'message' })
   t.teardown(() => simulation.stop())
   const network = await simulatedDevices(simulation, { enforce })
+
   const apply = (editor, rule: string) =>
     editor[rule.startsWith('-') ? 'disallow' : 'allow'](...rule.replace(/^-/, '').split(' '))
   for (const rule of rules) apply(network, rule)
   for (const machine of machines) network.admit(machine, { roles: [machine] })
   const until = (promise) => simulation.runUntil(promise, { timeoutMs: 60_000 })
+
   /** A node that has met its peers. `refusals` has its warnings about rights, as `code: text`. */
   const node = async (machine: string, options = {}) => {
     const lyre = network.node(machine, options)
@@ -34,11 +36,13 @@ export async function household(
     await simulation.run(300)
     return Object.assign(lyre, { refusals })
   }
+
   const laptop = await node('laptop')
   const spread = async (change) => {
     await until(change)
     await simulation.run(500)
   }
+
   return {
     ...{ simulation, network, laptop, node, until },
     change: (rule: string) => spread(apply(devices(laptop), rule)),

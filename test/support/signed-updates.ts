@@ -18,12 +18,14 @@ export async function createSignedFleet({ seed = 1, enforce = true } = {}) {
   for (const name of ['builder', 'thief']) network.admit(name, { roles: ['builder'] })
   network.admit('reader', { roles: ['reader'] })
   for (const name of ['pi1', 'pi2']) network.admit(name, { roles: ['pi'] })
+
   let count = 0
   const wait = (promise) => simulation.runUntil(promise, { timeoutMs: 300_000 })
   const folderOf = (lyre, text: string): string => {
     simulation.disk(lyre).writeFile(`/${++count}/app/main`, text)
     return `/${count}/app`
   }
+
   const fleet = {
     ...{ simulation, network, wait },
     /** Each trial, as `machine text`. A text with "broken" fails. */
@@ -76,5 +78,6 @@ export async function createSignedFleet({ seed = 1, enforce = true } = {}) {
       return { lyre, seen, say: (key: string, value) => lyre.set(key, value, { group: 'G' }) }
     },
   }
+
   return fleet
 }

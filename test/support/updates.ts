@@ -12,6 +12,7 @@ export async function createFleet({ seed = 1, ...options } = {}) {
   const disk = simulation.disk(bob)
   const shares = new Map()
   let count = 0
+
   const fleet = {
     ...{ simulation, networkKey, ada, bob, disk },
     /** The text of `app/main` at each trial. */
@@ -61,6 +62,7 @@ export async function createFleet({ seed = 1, ...options } = {}) {
       for (const [name, text] of typeof files === 'string' ? [] : Object.entries(files)) {
         simulation.disk(publisher).writeFile(`${folder}/${name}`, text as string)
       }
+
       const names = await simulation.runUntil(publisher.disk.readdir(folder))
       const paths = names.map((name) => `${folder}/${name}`)
       const former = shares.get(publisher)
@@ -84,6 +86,7 @@ export async function createFleet({ seed = 1, ...options } = {}) {
       return await fleet.next('done', 'failed')
     },
   }
+
   await ada.start()
   return fleet
 }

@@ -44,6 +44,7 @@ export async function httpSession(port: number, capabilities: object): Promise<S
 export async function marionetteSession(port: number): Promise<Session> {
   const socket = connect(port, '127.0.0.1')
   await once(socket, 'connect')
+
   const messages = new Heard<unknown[]>()
   let unread = Buffer.alloc(0)
   // A command that waits reports the loss of its browser.
@@ -58,6 +59,7 @@ export async function marionetteSession(port: number): Promise<Session> {
       unread = unread.subarray(end)
     }
   })
+
   let sent = 0
   const request = async (command: string, parameters: object = {}) => {
     const number = ++sent
@@ -67,6 +69,7 @@ export async function marionetteSession(port: number): Promise<Session> {
     if (error) throw new Error(`${command}: ${error.error}: ${error.message}`)
     return 'value' in Object(result) ? result.value : result
   }
+
   await messages.next('the greeting of Firefox')
   await request('NewSession')
   return request

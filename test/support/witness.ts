@@ -53,6 +53,7 @@ export class Witness {
         })
         break
       }
+
       case 'send': {
         const watched = this.#open(effect.connection)
         const { up, sentSequence, continues } = watched
@@ -65,6 +66,7 @@ export class Witness {
         watched.sentSequence = effect.sequence
         break
       }
+
       case 'hold':
       case 'resume':
         this.#open(effect.connection)

@@ -202,6 +202,7 @@ export class World {
   host(): Host {
     const host = this.#host
     const { clock, streams, storage } = host
+
     return {
       ...host,
       clock: {

@@ -69,6 +69,7 @@ t.test('a browser gets a range of a file, and no mix of two versions', async (t)
     const { status, headers, body } = await ask(server, '/app/a.mp4', given)
     return [status, headers['content-range'], body]
   }
+
   const whole = [200, undefined, '0123456789']
   t.same(await read({ range: 'bytes=0-1' }), [206, 'bytes 0-1/10', '01'])
   t.same(await read({ range: 'bytes=8-99' }), [206, 'bytes 8-9/10', '89'])
@@ -79,12 +80,15 @@ t.test('a browser gets a range of a file, and no mix of two versions', async (t)
     t.same(await read({ range }), [416, 'bytes */10', ''])
   for (const range of ['bytes=0-1,5-6', 'bytes=x', 'bytes=5-2', 'bytes=-', 'lines=1-2'])
     t.same(await read({ range }), whole)
+
   const { etag } = (await ask(server, '/app/a.mp4')).headers
   t.same(await read({ 'if-none-match': etag }), [304, undefined, ''])
+
   writeFileSync(join(app, 'a.mp4'), 'new')
   for (const given of [{ range: 'bytes=1-', 'if-range': etag }, { 'if-none-match': etag }])
     t.same(await read(given), [200, undefined, 'new'])
   t.same(await read({ range: 'bytes=1-', 'if-match': etag }), [412, undefined, ''])
+
   writeFileSync(join(app, 'a.mp4'), '')
   t.same(await read({ range: 'bytes=-5' }), [200, undefined, ''])
 })
@@ -98,6 +102,7 @@ t.test('pages, scripts and styles in the encodings of Windows arrive as UTF-8', 
     'UTF-16BE': Buffer.from(wide).swap16(),
     'Windows-1252': Buffer.from(text.replace('€', '\x80'), 'latin1'),
   }
+
   const app = t.testdir({ 'index.html': text })
   const { server } = await start(t, { app })
   const { policy } = await ask(server, '/app/')
@@ -105,10 +110,12 @@ t.test('pages, scripts and styles in the encodings of Windows arrive as UTF-8', 
     writeFileSync(join(app, name), bytes)
     return ask(server, `/app/${name}`)
   }
+
   for (const [encoding, bytes] of Object.entries(encodings)) {
     t.has(await serve('a.html', bytes), { body: text, policy }, encoding)
     for (const name of ['a.js', 'a.css', 'a.json']) t.equal((await serve(name, bytes)).body, text)
   }
+
   const polish = Buffer.from('<meta charset=windows-1250>\xb3', 'latin1')
   t.match((await serve('a.html', polish)).body, /ł$/, 'another declared encoding')
   const damaged = Buffer.concat([Buffer.from('Grüße'), Buffer.of(0xff)])

@@ -77,6 +77,7 @@ t.test('wrong files are explained, and no error repeats a key', NEEDS_OPENSSL, a
   const form = { type: 'pkcs8', format: 'pem', cipher: 'aes-128-cbc', passphrase: 'open' }
   writeFileSync(locked, createPrivateKey(key).export(form))
   const [, line] = key.split('\n')
+
   const { lyre } = await start(t)
   for (const [options, message] of [
     [{ certKey }, /needs cert/],

@@ -30,6 +30,7 @@ async function start(t, options = {}) {
       }
     },
   })
+
   const tabs = new Tabs({
     clock: host.clock,
     lyre: host,
@@ -38,6 +39,7 @@ async function start(t, options = {}) {
     ...options,
   })
   t.teardown(() => tabs.close())
+
   const replies = new Map()
   const tab = { stream: '', count: 0, isAwake: true }
   const post = (commands) => {
@@ -51,6 +53,7 @@ async function start(t, options = {}) {
     else if (tab.stream && tab.isAwake) post([])
     tab.stream ||= stream
   })
+
   const ask = async (command) => {
     const to = post([command])
     await simulation.runUntil(() => replies.has(to))
@@ -59,6 +62,7 @@ async function start(t, options = {}) {
   const invoke = (method, fields) => ({
     invoke: { id: 1, service: 'pump', method, args: [], ...fields },
   })
+
   return { simulation, tabs, host, ada, story, tab, post, ask, invoke }
 }
 
@@ -135,6 +139,7 @@ t.test('a page that only shows lists everything, and refuses each action', async
   const voter = simulation.createLyre({ name: 'voter', state: '/state' })
   await simulation.runUntil(voter.start())
   void vote(voter, 'watering', { voters: ['voter', 'other'] })
+
   const first = await ask({ overview: true })
   await simulation.run(3_000)
   t.match(
@@ -146,11 +151,13 @@ t.test('a page that only shows lists everything, and refuses each action', async
       feeds: [{ name: 'climate', node: 'host', entries: 1 }, { node: 'ada' }],
     },
   )
+
   const offer = { id, group: 'G' }
   t.same(await ask({ offerFiles: offer, search: 'PLAN' }), {
     files: [{ name: 'plan.txt', bytes: 5 }],
     count: 1,
   })
+
   for (const command of [invoke('echo'), { download: offer }, { dismiss: '*' }]) {
     t.match(await ask(command), { text: /only shows.*--peers-max/ })
   }

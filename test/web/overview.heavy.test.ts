@@ -202,19 +202,23 @@ t.test('nodes have their devices, and a device without a node is wrong', async (
   t.teardown(() => view.close())
   const wrong = () =>
     troublesOf(view.viewModel({}), undefined).map(({ who, text }) => `${who} ${text}`)
+
   await Promise.all([host.start(), door.start()])
   t.same(wrong(), [], 'the others have had no time to answer')
+
   await simulation.run(5_000)
   const { nodes, details, missingDevices } = view.viewModel({ node: door.uuid })
   t.has(nodes, [{ device: { name: 'host' } }, { device: { name: 'door', roles: ['doors'] } }])
   t.has(Object.fromEntries(details.Device), { Name: 'door', Roles: 'doors' })
   t.same(wrong(), ['shed is missing: no node of this device is here. It has the role sheds'])
+
   view.dismiss(missingDevices[0].id)
   t.strictSame(
     view.viewModel({}).missingDevices,
     [],
     'the page keeps a part that a scene leaves out',
   )
+
   await laptop.start()
   await simulation.runUntil(devices(laptop).revoke('door'))
   await simulation.run(1_000)

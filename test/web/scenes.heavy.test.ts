@@ -29,12 +29,14 @@ t.test('a recording has the contacts and faults of any time, in any order', asyn
   simulation.observe(narrator)
   const nodes = [simulation.createLyre(), simulation.createLyre()]
   await Promise.all(nodes.map((node) => node.start()))
+
   simulation.schedule(10_000, () => simulation.schedule(10_000, simulation.partition([[nodes[0]]])))
   await simulation.run(50_000)
   narrator.poll(simulation.now)
   await simulation.run(10_000)
   simulation.crash(nodes[0], { by: 'power' })
   await simulation.run(60_000)
+
   const at = (seconds) => {
     const { nodes, links, run } = recording.viewModel({ at: 1_000 * seconds })
     return [nodes[0].condition, ...links.map((link) => link[2]), ...run.faults].join()

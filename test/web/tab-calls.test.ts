@@ -16,6 +16,7 @@ function start(handlerOf) {
   const ends = []
   const node = new CallBridge({ send: (step) => tab.bridge.handleStep(step) })
   const tab = new TabCalls(async ({ call }) => call && node.handleStep(call))
+
   const work = (name) => {
     story.push(name)
     return new Promise((resolve) => ends.push(resolve))
@@ -23,6 +24,7 @@ function start(handlerOf) {
   const contexts = { run: (_, act) => act() }
   const handlers = { move: handlerOf(work), stop: work }
   const serve = () => tab.serve({ service: MOTOR, handlers, contexts })
+
   /** @returns a function that cancels the call. */
   const call = async (name, method = 'move') => {
     const leaving = new AbortController()
@@ -32,10 +34,12 @@ function start(handlerOf) {
     await settle()
     return () => leaving.abort()
   }
+
   const end = async () => {
     ends.shift()()
     await settle()
   }
+
   return { tab, story, serving: serve(), serve, call, end }
 }
 

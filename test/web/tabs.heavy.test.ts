@@ -16,6 +16,7 @@ async function start(t, options = {}) {
   const [lyre, ada] = nodes
   ada.requirePeer(lyre)
   const tabs = new Tabs({ clock: lyre.clock, lyre, peersMax: 1, viewModel: () => ({}) })
+
   const tab = { isAwake: true, stream: '', lines: [] }
   const post = (fields) =>
     tabs.handlePost({
@@ -33,8 +34,10 @@ async function start(t, options = {}) {
     tab.stream ||= stream
     tab.now = now ?? tab.now
   })
+
   post({ isNew: true, first: 1, commands: [{ start: { name: 'tab' } }, { join: 'G' }] })
   await simulation.runUntil(() => ada.peersInGroup('G').length === 1)
+
   const story = []
   for (const type of ['enter', 'evasive', 'exit', 'whisper'])
     ada.on(type, (event) => event.peer.name === 'tab' && story.push(tell(event)))

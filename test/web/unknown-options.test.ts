@@ -26,6 +26,7 @@ t.test('a tab warns of a misspelt option, or its server refuses it', async (t) =
         { code: 'option-unknown', text: `${name} ignores the unknown option typo;` },
       ])
     }
+
     const refusal = { name: 'UsageError', message: /the keys of this command are/ }
     await t.rejects(tab.set('key', 1, { typo: 1 }), refusal)
     await t.rejects(tab.waitForPeers(0, { typo: 1 }), refusal)

@@ -29,11 +29,13 @@ async function watch(t) {
   t.teardown(() => view.close())
   const table = new Table()
   const plots = new Plots(table)
+
   const look = (query = {}) => {
     const viewModel = JSON.parse(JSON.stringify(view.viewModel({ table: table.cursor, ...query })))
     table.take(viewModel.table, viewModel.nodes)
     return viewModel
   }
+
   const start = async (name, values = {}, options = {}) => {
     const node = simulation.createLyre({ name, ...options })
     for (const [key, value] of Object.entries(values)) node.set(key, value)
@@ -44,6 +46,7 @@ async function watch(t) {
   const stop = async (node) => {
     await Promise.all([node.stop(), simulation.run(5_000)])
   }
+
   const rows = () =>
     table.list(look().now, false).map((row) => `${table.nameOf(row)} ${row.key} ${row.text}`)
   /** Each line of a plot, without repetitions. */
@@ -56,6 +59,7 @@ async function watch(t) {
   }
   const dead = () =>
     look().nodes.flatMap(({ name, condition }) => (condition === 'gone' ? name : []))
+
   /** The history of the first row with a key, as seconds after an instant and numbers. */
   const points = (key, sinceAt) => {
     const { now } = look()
@@ -64,6 +68,7 @@ async function watch(t) {
       .points({ row: id, fromAt: -HOUR_MS, toAt: now })
       .map(([at, ...rest]) => [Math.round((at - sinceAt) / 1_000) + 0, ...rest])
   }
+
   return { points, simulation, host, view, table, plots, look, start, stop, rows, lines, dead }
 }
 
@@ -255,6 +260,7 @@ t.test('each value has the time of its age, also in a plot that is open', async 
   const { simulation, start, look, lines, points } = await watch(t)
   const bed = await start('bed')
   const { now } = look()
+
   for (const level of [1, 2, 3]) {
     bed.set('level', level, { ageMs: 100_000 })
     await simulation.run(10_000)
@@ -266,11 +272,13 @@ t.test('each value has the time of its age, also in a plot that is open', async 
     [-80, 3],
   ])
   t.equal(lines('level')[0].at(-1), 3)
+
   bed.set('level', 4, { ageMs: 50_000 })
   await simulation.run(2_000)
   bed.set('level', 5)
   await simulation.run(2_000)
   t.same(lines('level'), [[null, 1, 2, 3, 4, 5]])
+
   bed.set('level', 6, { ageMs: HOUR_MS })
   await simulation.run(2_000)
   t.same(
@@ -644,17 +652,20 @@ for (const [kind, names] of [
         await Promise.all([node.start(), simulation.run(2_000)])
         return node
       }
+
       if (kind === 'clones') {
         await stop(await boot(0, 900))
         view.dismiss('*')
         simulation.disk('m1').restore(simulation.disk('m0').snapshot())
       }
+
       const [one, other] = [await boot(0, 900), await boot(1, 100)]
       await simulation.run(20_000)
       simulation.crash(one, { by: 'power' })
       await simulation.run(apartMs + 2_000)
       simulation.crash(other, { by: 'power' })
       await simulation.run(10_000)
+
       await boot(1, 101)
       await simulation.run(60_000)
       t.same(dead(), [names[0]])

@@ -50,10 +50,12 @@ async function trial<Result>(measure: (trial: Trial) => Promise<Result>): Promis
   const path = join(folder, `${port}.conf`)
   const lines = [`listener ${port} 127.0.0.1`, `user ${userInfo().username}`]
   writeFileSync(path, `${lines.join('\n')}\nallow_anonymous true\nmax_queued_messages 0\n`)
+
   return withPrograms(async (start) => {
     // A broker never tells anything, so this only rejects, with its errors, when it ends.
     const broker = start('mosquitto', [mosquitto.file, '-c', path])
     await Promise.race([broker.told('nothing'), untilListening(port)])
+
     return measure({
       start(given) {
         const task = JSON.stringify({ url, sites: ['house'], ...given })
@@ -138,12 +140,14 @@ async function shouts(): Promise<void> {
     const bridge = trial.start({ role: 'bridge', beaconPort })
     await Promise.all([bare.told('ready'), sensor.told('ready'), bridge.told('ready')])
     await timeUntil(trial, { filter: 'lyre/house/node/sensor/status', payload: 'online' })
+
     const measure = async (sender: Program, publisher: Program): Promise<Figures> => {
       const before = await reportOf(publisher)
       const perSecond = await rateOf(trial, sender)
       const cpuMs = (await reportOf(publisher)).cpuMs - before.cpuMs
       return { 'a second': perSecond, 'processor time each, µs': cpuMs / settings.shouts }
     }
+
     const rounds: [Figures, Figures][] = []
     for (let round = 0; round <= settings.rounds; round++) {
       rounds.push([await measure(bare, bare), await measure(sensor, bridge)])
@@ -152,6 +156,7 @@ async function shouts(): Promise<void> {
     const [alone, bridged] = ([0, 1] as const).map((side) =>
       mediansOf(rounds.slice(1).map((round) => round[side])),
     ) as [Figures, Figures]
+
     console.log(`Messages of ${SHOUT_BYTES} bytes that reach a subscriber:`)
     console.table({ 'mqtt.js alone': rounded(alone), 'the bridge': rounded(bridged) })
     const ratio = (bridged['a second'] as number) / (alone['a second'] as number)
@@ -204,13 +209,16 @@ async function neighbours(): Promise<void> {
         trial.start({ role: 'bridge', sites: [`links-${links.length}`], nodes: NODES, links }),
       )
       await Promise.all(bridges.map((bridge) => bridge.told('ready')))
+
       const count = (others + bridges.length) * NODES
       await spread(trial, programs, { word: 'bridge', reading: 0, count })
       for (const bridge of bridges) bridge.tell('meet')
       await Promise.all(bridges.map((bridge) => bridge.told('met')))
+
       for (let reading = 1; reading <= CHANGES; reading++) {
         await spread(trial, [...programs, ...bridges], { word: 'change', reading, count })
       }
+
       // The last values pass the proxies.
       await sleep(1_000)
       for (const [links, bridge] of bridges.entries()) {
@@ -220,6 +228,7 @@ async function neighbours(): Promise<void> {
       }
     })
   }
+
   console.log(
     `A process with a bridge and its ${NODES} nodes, and its traffic with the broker, after all values changed ${CHANGES} times:`,
   )
@@ -229,6 +238,7 @@ async function neighbours(): Promise<void> {
 
 async function unplugged(): Promise<void> {
   const sensorStatus = 'lyre/house/node/sensor/status'
+
   const measure = (whose: 'sensor' | 'bridge') =>
     trial(async (trial) => {
       const beaconPort = await freePort()
@@ -237,10 +247,12 @@ async function unplugged(): Promise<void> {
       ) as [Program, Program]
       await Promise.all([sensor.told('ready'), bridge.told('ready')])
       await timeUntil(trial, { filter: sensorStatus, payload: 'online' })
+
       if (whose === 'sensor') {
         const offline = { filter: sensorStatus, payload: 'offline' }
         return timeUntil(trial, offline, () => sensor.tell('unplug'))
       }
+
       const standby = trial.start({ role: 'bridge', beaconPort })
       await standby.told('standby')
       const begunAt = performance.now()
@@ -248,6 +260,7 @@ async function unplugged(): Promise<void> {
       await standby.told('connected')
       return (performance.now() - begunAt) / 1_000
     })
+
   const [offline, failover] = await Promise.all([measure('sensor'), measure('bridge')])
   console.log('Seconds after a process stands still, with its connections open, until:')
   console.table(rounded({ 'a sensor is offline': offline, 'a standby is connected': failover }))

@@ -99,12 +99,14 @@ async function measure(): Promise<void> {
   await lyre.start()
   const [peer] = await lyre.waitForPeers(1, { timeoutMs: 20_000 })
   if (peer === undefined) throw new Error('the other process is missing')
+
   const cases = {
     'whisper and answer': { count: ROUND_TRIPS, run: () => whisper(lyre, peer) },
     'call and result': { count: ROUND_TRIPS, run: () => call(lyre) },
     'calls at once': { count: PIPELINED, run: () => callAtOnce(lyre) },
   }
   const times = new Map(Object.keys(cases).map((name) => [name, [] as [number, number][]]))
+
   // The first round warms up.
   for (let round = 0; round <= ROUNDS; round++) {
     for (const [name, { count, run }] of Object.entries(cases)) {
@@ -115,10 +117,12 @@ async function measure(): Promise<void> {
       if (round > 0) times.get(name)?.push([us / count, usedUs / count])
     }
   }
+
   for (const [name, rounds] of times) {
     const [us, usedUs] = [0, 1].map((index) => median(rounds.map((each) => each[index] ?? 0)))
     console.log(`${name}: ${us?.toFixed(1)} us each, ${usedUs?.toFixed(1)} us of processor time`)
   }
+
   await lyre.stop()
   child.disconnect()
   await once(child, 'exit')

@@ -103,8 +103,10 @@ function drawPanel(panel: Panel, groups: readonly Group[], width: number): strin
   const low = Math.floor(Math.log10(Math.min(...values)) - 0.01)
   const high = Math.max(low + 1, Math.ceil(Math.log10(Math.max(...values)) + HEADROOM))
   const heightOf = (value: number) => ((Math.log10(value) - low) / (high - low)) * HEIGHT
+
   const decades = Array.from({ length: high - low + 1 }, (_, index) => low + index)
   const names = new Set(groups.flatMap(({ rows }) => rows.map(({ contender }) => contender)))
+
   let x = LEFT + GROUP_GAP / 2
   return [
     text({ x: 8, y: 20, kind: 'title' }, panel.title),

@@ -216,6 +216,7 @@ async function logging(contender: Contender, task: Task): Promise<void> {
   const payload = Buffer.alloc(task.bytes, MARK)
   const [end] = await contender.call(task, () => {})
   if (end?.log === undefined) fail('this contender has no log')
+
   obey({
     go: async () => {
       const rates: [number[], number[]] = [[], []]
@@ -226,11 +227,13 @@ async function logging(contender: Contender, task: Task): Promise<void> {
         end.log?.(isOn)
         // The collector connects again and gets the kept records. That is a cost of switching, not of logging.
         await sleep(SETTLE_MS)
+
         const from = performance.now()
         const sent = await withoutEnd(end, payload, () => performance.now() - from > MOMENT_MS)
         rates[isOn ? 1 : 0].push(sent / (performance.now() - from))
         count += sent
       }
+
       const [off, on] = rates.map((each) => each.sort((one, two) => one - two)[each.length / 2])
       tell('sent', { count, ofOff: Number(off) / Number(on) })
     },
@@ -254,11 +257,13 @@ async function echo(contender: Contender, task: Task): Promise<void> {
   const load = Buffer.alloc(LOAD.bytes, LOAD_MARK)
   const waiting: Uint8Array[] = []
   let busy = false
+
   const ends = await contender.listen(task, (content) => {
     if (content.length !== task.bytes) fail(`${content.length} octets instead of ${task.bytes}`)
     waiting.push(content)
     if (!busy) void pump()
   })
+
   async function pump(): Promise<void> {
     busy = true
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
@@ -267,6 +272,7 @@ async function echo(contender: Contender, task: Task): Promise<void> {
     }
     busy = false
   }
+
   obey({
     go: () => {
       let loadedAt = performance.now()
@@ -287,6 +293,7 @@ async function ping(contender: Contender, task: Task): Promise<void> {
   const samples: number[] = []
   let from = 0
   let sentAt = 0
+
   const ends = await contender.call(task, (content) => {
     if (content[0] === LOAD_MARK) return
     const now = performance.now()
@@ -294,15 +301,18 @@ async function ping(contender: Contender, task: Task): Promise<void> {
     if (now - from < COMPILED_MS + PING_MS) next()
     else done()
   })
+
   function next(): void {
     sentAt = performance.now()
     void ends[0]?.send(payload)
   }
+
   function done(): void {
     samples.sort((one, other) => one - other)
     const at = (share: number) => samples[Math.floor((samples.length - 1) * share)]
     tell('trips', { p50Us: at(0.5), p99Us: at(0.99), count: samples.length })
   }
+
   obey({
     go: () => {
       from = performance.now()

@@ -62,6 +62,7 @@ class Link {
       { socketType: type, mechanism, limits: protocol.ZMTP_LIMITS },
       performance.now(),
     )
+
     socket.on('error', fail)
     socket.on('close', () => fail('the node closed a connection'))
     socket.on('data', (bytes: Buffer) => {
@@ -76,6 +77,7 @@ class Link {
       }
       this.#flush()
     })
+
     this.#flush()
   }
 
@@ -97,6 +99,7 @@ async function enter(index: number): Promise<Uint8Array> {
   const server = createServer({ noDelay: true }).listen(0, '127.0.0.1')
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo
+
   let sequence = 0
   const hello: ZreCommand = {
     type: 'hello',
@@ -106,6 +109,7 @@ async function enter(index: number): Promise<Uint8Array> {
     name: `member ${index}`,
     headers: {},
   }
+
   await new Promise<void>((resolve) => {
     const mailbox = new Link(dial(), {
       type: 'DEALER',
@@ -118,6 +122,7 @@ async function enter(index: number): Promise<Uint8Array> {
     }
     server.on('connection', (socket) => new Link(socket, { type: 'ROUTER', uuid, hear }))
   })
+
   return protocol.encodeBeacon({ uuid, port })
 }
 
@@ -158,11 +163,14 @@ async function main(): Promise<void> {
   if (task.role === 'nodes') {
     protocol = await import(pathToFileURL(join(task.lyre, '../../protocol/index.js')).href)
   }
+
   const members: Uint8Array[] = []
   let index = 0
+
   const server = createServer({ noDelay: true }, (socket) => socket.on('data', () => {}))
   server.listen({ host: '127.0.0.1', port: 0, backlog: 1_024 })
   await once(server, 'listening')
+
   /** Adds members one after another. Several of these run at the same time. */
   async function bring(until: number): Promise<void> {
     while (index < until) {
@@ -171,6 +179,7 @@ async function main(): Promise<void> {
       else members.push(await enter(place + 1))
     }
   }
+
   obey({
     enter: async (count) => {
       const until = index + count

@@ -146,8 +146,10 @@ async function swarm(): Promise<Record<string, number>> {
   limit('pfifo')
   const machines = Array.from({ length: RECEIVERS + 1 }, (_, machine) => machine)
   const before = machines.map(sentBy)
+
   let publisher = start(0, 'share', 'large')
   await until(publisher, 'ready')
+
   const receive = async (machine: number) => {
     const killed = start(machine, 'fetch', `to${machine}`)
     const had = await until(killed, 'piece', randomInt(GIB))
@@ -156,14 +158,17 @@ async function swarm(): Promise<Record<string, number>> {
       await kill(publisher)
       publisher = start(0, 'share', 'large')
     }
+
     const node = start(machine, 'fetch', `to${machine}`)
     const [found, done] = await Promise.all([until(node, 'checked'), until(node, 'done')])
     if (found.heldBytes < had.heldBytes) throw new Error('written pieces were lost')
     return { node, memoryBytes: Math.max(had.memoryBytes, done.memoryBytes) }
   }
+
   const receivers = await Promise.all(machines.slice(1).map(receive))
   await Promise.all([publisher, ...receivers.map(({ node }) => node)].map(kill))
   shell('for to in to?; do cmp large $to/large; rm -r $to; done')
+
   const sent = machines.map((machine) => sentBy(machine) - before[machine]!)
   return {
     'the publisher sent, GiB': sent[0]! / GIB,

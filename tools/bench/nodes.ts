@@ -108,6 +108,7 @@ function observe(count: () => number, reached: (count: number) => Promise<void>)
         ;(globalThis as { gc?: () => void }).gc?.()
         await sleep(50)
       }
+
       const { heapUsed, rss } = process.memoryUsage()
       tell('memory', { heapBytes: heapUsed, rssBytes: rss, count: count() })
     },
@@ -115,6 +116,7 @@ function observe(count: () => number, reached: (count: number) => Promise<void>)
       await sleep(SETTLE_MS)
       const from = { at: performance.now(), cpu: process.cpuUsage(), count: count() }
       await sleep(IDLE_MS)
+
       const { user, system } = process.cpuUsage(from.cpu)
       const share = (user + system) / 1_000 / (performance.now() - from.at)
       if (from.count !== wanted || count() !== wanted) {

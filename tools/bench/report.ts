@@ -50,6 +50,7 @@ export async function compete(
 ): Promise<Outcome> {
   const names = [...contest.trials.keys()]
   const contenders = names.map((name) => ({ name, values: [] as Values[], failure: '' }))
+
   for (let round = 0; round < rounds; round++) {
     for (let place = 0; place < names.length; place++) {
       const one = contenders[(round + place) % names.length]
@@ -57,6 +58,7 @@ export async function compete(
       progress(
         `${contest.case} ${contest.count ?? contest.bytes ?? ''}: round ${round + 1} of ${rounds}, ${one.name}`,
       )
+
       const trial = () => contest.trials.get(one.name)?.() ?? {}
       try {
         // A rival may fail now and then, Lyre may not.
@@ -68,6 +70,7 @@ export async function compete(
     }
   }
   progress('')
+
   return {
     case: contest.case,
     ...(contest.bytes === undefined ? {} : { bytes: contest.bytes }),
@@ -99,6 +102,7 @@ function row(
 ): Row {
   const of = (wantedName: string) =>
     contenders.find(({ name }) => name === wantedName)?.values.map((each) => each[unit] ?? 0) ?? []
+
   const theirs = of(contender)
   const ours = of(OURS)
   const ratios = theirs
@@ -107,9 +111,11 @@ function row(
       return better === 'more' ? own / value : value / own
     })
     .filter(Number.isFinite)
+
   const median = spread(theirs).median
   const ratio = contender === OURS || ratios.length === 0 ? undefined : spread(ratios)
   const goal = goals.find((each) => each.unit === unit && each.contender === contender)
+
   return {
     contender,
     unit,

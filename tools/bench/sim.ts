@@ -194,13 +194,16 @@ async function measure({ nodes, fidelity, seconds }: Case, seed: number) {
     fault: 0,
   }
   simulation.observe(count(counts))
+
   new Crowd(simulation, nodes).live()
   // After a while, about half of them are running.
   await simulation.run(nodes * 750)
+
   const before = { ...counts, steps: simulation.statistics.steps }
   const startedAt = performance.now()
   const started = process.cpuUsage()
   await simulation.run(seconds * 1_000)
+
   const wallSeconds = (performance.now() - startedAt) / 1_000
   const speed = seconds / wallSeconds
   const power = seconds / secondsOf(started)
@@ -297,6 +300,7 @@ async function mesh(nodes: number): Promise<void> {
     fidelity: 'message',
     faults: 'none',
   })
+
   let told = { at: 0, seconds: 0 }
   const wanted = nodes * (nodes - 1)
   const watch = {
@@ -309,6 +313,7 @@ async function mesh(nodes: number): Promise<void> {
       )
     },
   }
+
   const { virtualSeconds } = await lyreSim.run(plan, watch, { untilMs: 20_000 })
   const quietSeconds = (performance.now() - startedAt) / 1_000 - told.seconds
   const speed = (virtualSeconds - told.at / 1_000) / quietSeconds

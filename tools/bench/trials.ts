@@ -388,6 +388,7 @@ async function open(
   const logged = role === 'log'
   const common = { bytes, loaded, sealed, freed, aged, logged, broker, lyre: '', addresses: [] }
   const port = freePorts()
+
   const listener = start(
     `the receiver of ${name}`,
     contestant.command({
@@ -399,6 +400,7 @@ async function open(
     }),
   )
   const { addresses = [] } = await listener.told('ready')
+
   const caller = start(
     `the sender of ${name}`,
     contestant.command({
@@ -411,6 +413,7 @@ async function open(
     }),
   )
   await caller.told('ready')
+
   return { listener, caller }
 }
 

@@ -45,6 +45,7 @@ async function measure(): Promise<void> {
   const child = fork(fileURLToPath(import.meta.url), ['owners'])
   try {
     const [owners]: [Owner[]] = (await once(child, 'message')) as [Owner[]]
+
     const newcomer = createLyre(LOOPBACK)
     let changeCount = 0
     const complete = new Promise<void>((resolve) => {
@@ -52,6 +53,7 @@ async function measure(): Promise<void> {
         if (++changeCount === 2 * OWNERS) resolve()
       })
     })
+
     const [startedAt, before] = [performance.now(), process.cpuUsage()]
     await newcomer.start()
     for (const owner of owners) newcomer.requirePeer(owner)
@@ -60,14 +62,17 @@ async function measure(): Promise<void> {
     const { user, system } = process.cpuUsage(before)
     const cpuMs = Math.round((user + system) / 1_000)
     console.log(`${OWNERS} nodes: all values after ${tookMs} ms, ${cpuMs} ms of processor time`)
+
     await sleep(2_000)
     console.log(`${OWNERS} nodes without changes: ${await load()} % of a core`)
+
     child.send('change')
     await sleep(1_000)
     changeCount = 0
     const percent = await load()
     const perSecond = Math.round(changeCount / MEASURED_S)
     console.log(`${perSecond} changes a second from ${CHANGING} nodes: ${percent} % of a core`)
+
     await newcomer.stop()
   } finally {
     child.kill()

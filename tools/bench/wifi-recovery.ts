@@ -52,10 +52,12 @@ async function recovers(way: Way, standard: 'g' | 'n', count: number): Promise<b
   const wifi = { standard, broadcastLoss: scan ? 1 : 0 }
   const simulation = new Simulation({ seed: 1, fidelity: 'message', wifi })
   simulation.createSubnet('lan', { bits: 24 })
+
   const told = { enter: 0, exit: 0, shout: 0 }
   simulation.react((_, { type }) => {
     if (type === 'enter' || type === 'exit' || type === 'shout') told[type]++
   })
+
   const lyres: Lyre[] = []
   while (lyres.length < count) {
     await simulation.run(BOOT_MS / count)
@@ -66,8 +68,10 @@ async function recovers(way: Way, standard: 'g' | 'n', count: number): Promise<b
     lyre.join('ALL')
     await lyre.start()
   }
+
   await simulation.run(scan ? SCANNING_MS : MEETING_MS)
   if (told.exit > 0 || told.enter < count * (count - 1)) return false
+
   for (const ms of OUTAGES_MS) {
     told.shout = 0
     simulation.switch('lan', false)
@@ -75,10 +79,12 @@ async function recovers(way: Way, standard: 'g' | 'n', count: number): Promise<b
     await simulation.run(ms)
     simulation.switch('lan', true)
     await simulation.run(RECOVERY_MS)
+
     simulation.airtime({ reset: true })
     await simulation.run(MEASURING_MS)
     if (told.exit > 0 || told.shout < count - 1 || simulation.airtime().mean >= AIRTIME_MAX)
       return false
   }
+
   return true
 }

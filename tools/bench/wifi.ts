@@ -79,6 +79,7 @@ async function measureSensors(wifi: WifiOption): Promise<string> {
   const simulation = new Simulation({ seed: 1, wifi })
   const displays = create(simulation, DISPLAYS)
   const sensors = create(simulation, NODES, SENSOR_OPTIONS)
+
   let [readings, prompt, exits] = [0, 0, 0]
   for (const display of displays) {
     display.on('value', ({ value }) => {
@@ -89,8 +90,10 @@ async function measureSensors(wifi: WifiOption): Promise<string> {
   simulation.react((_, { type }) => {
     if (type === 'exit') exits++
   })
+
   await startAll(simulation, [...displays, ...sensors])
   simulation.airtime({ reset: true })
+
   for (const sensor of sensors) {
     for (let ms = simulation.random.below(READING_GAP_MS); ms < SENSING_MS; ms += READING_GAP_MS) {
       simulation.schedule(ms, () => sensor.set('readAt', simulation.now))
@@ -98,6 +101,7 @@ async function measureSensors(wifi: WifiOption): Promise<string> {
     }
   }
   await simulation.run(SENSING_MS + PROMPT_MS)
+
   const share = percent(prompt / (DISPLAYS * readings))
   return `${exits} exits, ${share} arrive within ${PROMPT_MS} ms, ${percent(simulation.airtime().mean)} of the airtime`
 }

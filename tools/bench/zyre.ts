@@ -95,6 +95,7 @@ async function call(task: Task, index: number, hear: Hear): Promise<End> {
   let sentCount = 0
   let wake: (() => void) | undefined
   const behind = () => sentCount - Math.min(...acknowledged.values())
+
   const found = new Promise<void>((resolve) => {
     const late = () => fail(`${acknowledged.size} of ${task.others} nodes of zyre.js were found`)
     const timer = setTimeout(late, FOUND_MS)
@@ -105,13 +106,16 @@ async function call(task: Task, index: number, hear: Hear): Promise<End> {
       resolve()
     })
   })
+
   node.on('whisper', (uuid, _name, content) => {
     if (task.role === 'ping') return hear(content, index)
     acknowledged.set(uuid, (acknowledged.get(uuid) ?? 0) + every)
     if (behind() < size) wake?.()
   })
+
   await node.start()
   await found
+
   const [peer = ''] = acknowledged.keys()
   return {
     address: '',

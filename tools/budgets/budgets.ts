@@ -48,6 +48,7 @@ async function runPart(name: SheetName, options: Options): Promise<boolean> {
   const { isSaving, worse, build, only } = options
   const [part, path] = [PARTS[name], join(ROOT, pathOf(name))]
   let sheet: Sheet = JSON.parse(readFileSync(path, 'utf8'))
+
   const here = part.surroundings?.()
   if (here !== undefined && here !== sheet.holdsFor) {
     if (worse !== 'accept') {
@@ -59,6 +60,7 @@ async function runPart(name: SheetName, options: Options): Promise<boolean> {
     }
     sheet = { ...sheet, holdsFor: here }
   }
+
   const figures = await measureBest(sheet, part.attemptCount, () =>
     part.measure(build ?? ROOT, options),
   )
@@ -69,10 +71,12 @@ async function runPart(name: SheetName, options: Options): Promise<boolean> {
       : updateSheet(sheet, figures, verdictsOf(sheet), worse)
     writeFileSync(path, formatSheet(sheet))
   }
+
   // The known misses are those of this checkout, so another build cannot mend them.
   const verdicts = verdictsOf(sheet)
   for (const [key, verdict] of verdicts)
     if (build && verdict === 'mended') verdicts.set(key, 'kept')
+
   console.log(formatReport(sheet, figures, verdicts))
   if (isSaving) console.log(`Saved ${pathOf(name)}.`)
   if ([...verdicts.values()].includes('worse')) {
@@ -80,6 +84,7 @@ async function runPart(name: SheetName, options: Options): Promise<boolean> {
       'Mend what got worse. If it is worth its price, add --save --worse accept, and give the commit a line "Budget: REASON".',
     )
   }
+
   return ![...verdicts.values()].some(isFailure)
 }
 
@@ -116,6 +121,7 @@ function checkArguments({ values, positionals }: ReturnType<typeof parseArgument
   const isChoosing = only.length > 0 || draw !== 0
   const usual = isChoosing ? ['behaviour'] : ['cost', 'behaviour', 'commits']
   const names = positionals.length > 0 ? positionals : usual
+
   const unknown = names.find((name) => name !== 'commits' && !Object.hasOwn(PARTS, name))
   if (unknown !== undefined) throw new Refusal(`There is no part ${unknown}.\n\n${HELP}`)
   if (isChoosing && names.join() !== 'behaviour') {
@@ -130,12 +136,14 @@ function checkArguments({ values, positionals }: ReturnType<typeof parseArgument
   if (worse !== undefined && (!isSaving || values.build !== undefined)) {
     throw new Refusal('--worse needs --save, and does not work with --build.')
   }
+
   // npm runs scripts in the root of the checkout, and INIT_CWD is where the command was typed.
   const { INIT_CWD = '.' } = process.env
   const build = values.build && resolve(INIT_CWD, values.build)
   if (build !== undefined && !existsSync(join(build, 'dist/src/index.js'))) {
     throw new Refusal(`--build ${build} is not a built checkout. Run "npm install" there.`)
   }
+
   const options: Options = { isSaving, worse: worse ?? 'refuse', build, only, draw }
   return { names, options }
 }

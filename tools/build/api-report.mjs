@@ -29,6 +29,7 @@ function configOf([name, declarations]) {
     skipLibCheck: true,
   }
   const silent = { default: { logLevel: 'none' } }
+
   return ExtractorConfig.prepare({
     configObject: {
       projectFolder: resolve('.'),

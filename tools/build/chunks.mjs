@@ -43,6 +43,7 @@ export function nodeChunks() {
   let parts
   const isOnDemand = ({ moduleIds }) => Object.hasOwn(ON_DEMAND, parts.get(moduleIds[0]))
   const isOfNode = ({ moduleIds }) => parts.get(moduleIds[0]) === 'node'
+
   return {
     name: 'node-chunks',
     buildEnd(error) {
@@ -62,9 +63,11 @@ export function nodeChunks() {
     },
     renderChunk(code, chunk, _, { chunks }) {
       if (!isOfNode(chunk) && chunk.facadeModuleId !== resolve(ENTRY)) return null
+
       const defer = (line, name, call, path) => {
         const file = posix.join(chunk.fileName, '..', path)
         if (!isOnDemand(chunks[file])) return line
+
         // A node creates its parts when it starts, but could read a constant or call a function at any time.
         const other = chunk.importedBindings[file].find((each) => !CLASS_NAME.test(each))
         if (isOfNode(chunk) && other !== undefined) {
@@ -74,6 +77,7 @@ export function nodeChunks() {
         }
         return `let ${name} = new Proxy({}, { get: (_, key) => (${name} = ${call})[key] });`
       }
+
       const requires = /^const ([\w$]+) = (require\('(\.[^']+)'\));$/gm
       return code.replaceAll(requires, defer)
     },
@@ -109,10 +113,12 @@ function partsOf(context) {
   const take = (part, ids) => {
     for (const id of ids) if (left.delete(id)) parts.set(id, part)
   }
+
   left.delete(resolve(ENTRY))
   const roots = Object.values(ON_DEMAND).flat()
   for (const [part, paths] of Object.entries(WITHOUT_NODE))
     take(part, importsOf(context, paths, []))
+
   // What only the entry imports gets one file, which bundlers can leave out. The rest would need further files at each start.
   const otherEntries = [...context.getModuleIds()].filter((id) => {
     const { isEntry, dynamicImporters } = context.getModuleInfo(id)
@@ -123,9 +129,11 @@ function partsOf(context) {
     'node',
     [...importsOf(context, [ENTRY], roots)].filter((id) => ofOthers.has(id)),
   )
+
   for (const [part, paths] of Object.entries(ON_DEMAND)) {
     take(part, importsOf(context, paths, roots))
   }
+
   // The entry itself stays small: an import makes Node.js scan it for exports, and a long scan starts V8's optimizer, which costs 7 MiB.
   take('extras', [...left])
   return parts

@@ -64,6 +64,7 @@ function buildPage() {
     inlinedPaths.push(...Object.keys(inputs).filter((path) => inputs[path].bytesInOutput > 0))
     return outputFiles[0].text
   }
+
   const files = {
     '/index.html': readFileSync('web/page/index.html', 'utf8'),
     '/lyre.js': bundle({ entryPoints: ['web/client/index.ts'], format: 'esm' }),

@@ -38,6 +38,7 @@ async function flagsPage(): Promise<string> {
   // For the completion, the command loads the flags of all subcommands.
   const program = await createProgram(['completion'], call, () => {})
   const help = program.createHelp()
+
   const below = (command: Command, path: string): [string, Command][] =>
     help
       .visibleCommands(command)
@@ -47,12 +48,14 @@ async function flagsPage(): Promise<string> {
         return [[name, inner] as [string, Command], ...below(inner, name)]
       })
   const commands = below(program, 'lyre')
+
   const flagsOf = (command: Command) => command.options.filter(({ hidden }) => !hidden)
   const rowOf = (option: Option) => [
     `\`${option.flags}\``,
     help.optionDescription(option).replaceAll(/\s+/g, ' ').replaceAll(/[*_<]/g, '\\$&'),
   ]
   const keyOf = (option: Option) => rowOf(option).join()
+
   const [, peers] = commands.find(([name]) => name === 'lyre peers') as [string, Subcommand]
   const network = flagsOf(peers).filter(({ helpGroupHeading }) => helpGroupHeading === NETWORK)
   const isOfNetwork = (flag: Option) => network.some((other) => keyOf(other) === keyOf(flag))
@@ -61,10 +64,12 @@ async function flagsPage(): Promise<string> {
     const hasNetwork = network.every(({ long }) => flags.some((flag) => flag.long === long))
     return { hasNetwork, flags: flags.filter((flag) => !hasNetwork || !isOfNetwork(flag)) }
   }
+
   // A row that several commands have stands once, under the first of them.
   const firstWith = new Map<string, string>()
   const sections = commands.flatMap(([name, command]) => {
     if (flagsOf(command).length === 0) return []
+
     const { hasNetwork, flags } = ownFlagsOf(command)
     const own = flags.filter((flag) => !firstWith.has(keyOf(flag)))
     const origins = new Set(flags.flatMap((flag) => firstWith.get(keyOf(flag)) ?? []))
@@ -74,6 +79,7 @@ async function flagsPage(): Promise<string> {
       return `${same.map(({ long }) => `\`${long}\``).join(', ')} as for ${link}`
     })
     for (const flag of own) firstWith.set(keyOf(flag), name)
+
     const terms = command.registeredArguments.map((one) => help.argumentTerm(one).toUpperCase())
     const sentences = [
       `\`${[name, ...terms].join(' ')}\`: ${command.description()}.`,
@@ -83,6 +89,7 @@ async function flagsPage(): Promise<string> {
     const table = own.length === 0 ? [] : [tableOf(['Flag', 'Meaning'], own.map(rowOf))]
     return [`## ${name}`, sentences.join(' '), ...table]
   })
+
   const networkRows = network.map((flag) => [...rowOf(flag), `\`${peers.variableFor(flag)}\``])
   return `${[
     '# Flags',

@@ -79,6 +79,7 @@ function drawCall(random: Random): Frames {
     new Int32Array(2),
   ]
   const value = [data, bytes, isExact ? random.pick(beyond) : null].slice(random.below(3))
+
   const [id, running] = [random.u32(), random.below(9)]
   const message = random.pick<CallMessage>([
     { type: 'call', id, service: 'a', method: 'b', value, isIdempotent: random.once(2), isExact },
@@ -91,6 +92,7 @@ function drawCall(random: Random): Frames {
     { type: 'services', id: 0, running, value: ['a'] },
     { type: 'catalog', id: 0, roomBytes: id, value: [{ name: 'a', isExact, methods: ['b'] }] },
   ])
+
   const frames = encodeCallMessage(message)
   expect(
     isDeepStrictEqual(dataOf(decodeCallMessage(frames)), dataOf(message)),

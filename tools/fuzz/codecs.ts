@@ -140,24 +140,29 @@ function checkZre(frames: Frames): void {
     message = decodeZre(frames)
   })
   if (message === undefined) return
+
   expect(message.sequence >= 0 && message.sequence <= 0xffff, 'a sequence')
   if (message.type === 'unknown') {
     expect(message.id === 0 || message.id > 10, 'what is unknown is not known')
     return
   }
+
   const texts = textsOf(message)
   const restored = texts.some((text) => text.includes('\ufffd'))
   // Text that was no UTF-8 becomes longer when it is written, perhaps too long.
   if (restored && !texts.every((text) => fits(text, TEXT_BYTES_MAX))) return
+
   const written = encodeZre(message, message.sequence)
   const again = decodeZre(written)
   expect(equal(again, message), 'decode(encode(x)) is x')
   if (restored) return
+
   const [header, ...content] = written
   const came = frames[0] as Uint8Array
   const doubled = message.type === 'hello' && (header?.length ?? 0) < came.length
   const reordered = message.type === 'hello' && Object.keys(message.headers).some(isIndex)
   if (!doubled && !reordered) expect(same(header as Uint8Array, came), 'encode(decode(x)) is x')
+
   expect(content.length === frames.length - 1, 'frames of content')
   expect(
     content.every((frame, index) => frame === frames[index + 1]),

@@ -46,6 +46,7 @@ function targetOf(name: string, draw: (random: Random) => JsonLine, play: Play):
           const simulation = new Simulation({ seed: random.below(1_000) })
           const [lyre, ada] = [simulation.createLyre(), simulation.createLyre({ name: 'ada' })]
           startPeer(ada)
+
           await simulation.runUntil(Promise.all([lyre.start(), ada.start()]))
           await play(lines, simulation, lyre)
           await simulation.runUntil(Promise.all([lyre.stop(), ada.stop()]))
@@ -105,6 +106,7 @@ function drawPipeCommand(random: Random): JsonLine {
 
 function drawTabCommand(random: Random): JsonLine {
   if (random.once(2)) return drawNodeCommand(random)
+
   const [id, isExact] = [random.below(9), random.once(2)]
   const method = random.pick(['all', 'each', 'never', 'then'])
   const options = { timeoutMs: 50, findMs: 50, peer: 'ada' }
@@ -116,6 +118,7 @@ function drawTabCommand(random: Random): JsonLine {
     isForAll: random.once(4),
     isExact,
   }
+
   const step = random.pick(['taken', 'cancel', 'result', 'stream', 'value', 'end', 'error'])
   return random.pick<JsonLine>([
     { start: { name: 'tab', headers: { a: 'b' } } },
@@ -170,6 +173,7 @@ async function playTab(
     ...{ clock: lyre.clock, lyre, peersMax: 1 },
     viewModel: (query) => ({ ...view.viewModel(query), ...facts }),
   })
+
   const open = new Map<number, string>()
   let [stream, seen, first] = ['', 0, 1]
   tabs.addStream((event) => {
@@ -179,6 +183,7 @@ async function playTab(
     const to = data.line?.to
     expect(to === undefined || open.delete(to), 'no command has two replies')
   })
+
   for (const line of ['{"start":{}}', ...lines]) {
     const head = JSON.stringify({ tab: TAB, isNew: true, stream, seen, first }).slice(0, -1)
     try {
@@ -190,6 +195,7 @@ async function playTab(
     }
     await simulation.run(2)
   }
+
   await simulation.run(CALM_MS)
   await simulation.runUntil(tabs.close())
   const mayWait = (line: string): boolean => line.includes('waitForPeers')

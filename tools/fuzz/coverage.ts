@@ -51,6 +51,7 @@ function coverageOf({ url, functions }: Script): FileCoverage {
   const file = fileURLToPath(url)
   const text = readFileSync(file, 'utf8')
   const map = new SourceMap(JSON.parse(readFileSync(`${file}.map`, 'utf8')))
+
   const ranges = functions
     .flatMap((given) => given.ranges)
     .sort((left, right) => left.startOffset - right.startOffset || right.endOffset - left.endOffset)
@@ -59,6 +60,7 @@ function coverageOf({ url, functions }: Script): FileCoverage {
   for (const { startOffset, endOffset, count } of ranges) {
     run.fill(count > 0 ? 1 : 0, startOffset, endOffset)
   }
+
   const lines = linesOf(text, run)
   const missing = ranges
     .filter(({ startOffset, count }) => count === 0 && run[startOffset] === 0)
@@ -70,6 +72,7 @@ function coverageOf({ url, functions }: Script): FileCoverage {
       const words = text.slice(startOffset, endOffset).trim().replaceAll(/\s+/g, ' ').slice(0, 70)
       return `${'originalLine' in entry ? entry.originalLine + 1 : '?'}: ${words}`
     })
+
   const path = url.slice(ROOT.length).replace(/\.js$/, '.ts')
   const blocks = { all: ranges.length, reached: ranges.length - missing.length }
   return { path, lines, blocks, missing }

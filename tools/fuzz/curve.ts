@@ -93,12 +93,14 @@ function sidesOf(
   const keyPair = ciphers.keyPairOf(SECRET_KEY)
   const known = { token: TOKEN, received: 0 }
   const options = { ...ciphers, identity: IDENTITY, contactWith: () => known }
+
   const innerOf = (socketType: 'DEALER' | 'ROUTER'): Mechanism => {
     if (!contacts) return new NullMechanism({ socketType, identity: IDENTITY })
     return socketType === 'DEALER'
       ? new DiallingMechanism(options, known)
       : new AcceptingMechanism(options)
   }
+
   const client = new CurveClient({
     ...{ ciphers, records, keyPair, inner: innerOf('DEALER') },
     serverKey: keyPair.publicKey,
@@ -107,6 +109,7 @@ function sidesOf(
     ...{ ciphers, records, keyPairs: [keyPair], inner: innerOf('ROUTER') },
     clients: keyPair.publicKey,
   })
+
   const alice = new ZmtpConnection({ socketType: 'DEALER', mechanism: client, limits: LIMITS }, 0)
   const bob = new ZmtpConnection({ socketType: 'ROUTER', mechanism: server, limits: LIMITS }, 0)
   return { alice: new Side(alice), bob: new Side(bob) }

@@ -84,11 +84,13 @@ function sideOf(side: Side, list: DeviceList): DeviceMechanism {
 
 export const devicesTarget: Target = statelessTarget('devices', (random, tally) => {
   const damaged = (bytes: Uint8Array): Uint8Array => inputOf(random, tally, bytes)
+
   const entry = attempt(() =>
     listOf([]).decode(damaged((ENTRIES[random.below(ENTRIES.length)] as Entry).bytes)),
   )
   if (entry !== undefined)
     listOf([ENTRIES[0] as Entry, entry]).standing.allows({ id: device, via: 'tab' }, 'call', 'xy')
+
   attempt(() =>
     decodeListNews(
       damaged(encodeListNews({ type: 'hash', hash: device, isSaved: true, isFinal: true })),
@@ -106,11 +108,13 @@ export const devicesTarget: Target = statelessTarget('devices', (random, tally) 
       ),
     ),
   )
+
   try {
     parseRecoveryKey(ciphers, fromUtf8(damaged(utf8(formatRecoveryKey(ciphers, paper.secretKey)))))
   } catch (error) {
     expect(error instanceof UsageError, 'a wrong recovery key is a UsageError')
   }
+
   const list = listOf(ENTRIES.slice(0, random.below(3)))
   const [client, server] = [sideOf('client', listOf(ENTRIES)), sideOf('server', list)]
   let turnsLeft = random.below(8)
@@ -126,6 +130,7 @@ export const devicesTarget: Target = statelessTarget('devices', (random, tally) 
       }
     }
   })
+
   expect(
     [...list.entries.keys()].every((id) => ENTRIES.some((one) => one.id === id)),
     'only signed entries count',

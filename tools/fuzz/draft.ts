@@ -155,6 +155,7 @@ export class Draft {
       this.noise(random, 1 + random.below(8))
       return
     }
+
     const at = from + random.below(left)
     const count = Math.min(1 + random.below(random.once(4) ? left : 4), size - at)
     switch (random.below(9)) {

@@ -47,13 +47,16 @@ async function main(): Promise<boolean> {
       help: { type: 'boolean' },
     },
   })
+
   if (values.help) {
     console.log(HELP)
     return true
   }
+
   const seed = whole(values.seed) ?? Math.floor(Math.random() * 0x1_0000_0000)
   const number = whole(values.case)
   if (number !== undefined) return replay({ seed, number }, values.steps)
+
   const inputs = whole(values.inputs) ?? Number.POSITIVE_INFINITY
   const limited = inputs < Number.POSITIVE_INFINITY
   const seconds = whole(values.seconds) ?? (limited ? Number.POSITIVE_INFINITY : 60)
@@ -61,13 +64,16 @@ async function main(): Promise<boolean> {
   if (plan.target !== undefined && !TARGETS.some(({ name }) => name === plan.target)) {
     throw new Error(`there is no target ${plan.target}\n${HELP}`)
   }
+
   console.log(`seed ${seed}`)
   const ran = await work(plan, undefined)
   report(ran.progress)
   if (ran.failures.some(({ error }) => error === HANGS)) return false
+
   const cover = Math.min(whole(values.cover) ?? 300_000, total(ran.progress, 'inputs'))
   const covered = await work({ ...plan, inputs: cover, seconds: 300 }, COVERED)
   reportCoverage(covered.coverage, cover)
+
   const failures = [...ran.failures, ...covered.failures]
   console.log(`${failures.length} failures, seed ${seed}`)
   return failures.length === 0
@@ -86,11 +92,13 @@ function work(plan: Plan, covered: RegExp | undefined) {
   const failures: Failure[] = []
   let progress: readonly Progress[] = []
   let coverage: readonly FileCoverage[] = []
+
   const worker = new Worker(new URL('./worker.js', import.meta.url), {
     workerData: { plan, covered, current },
     resourceLimits: { maxYoungGenerationSizeMb: 96, maxOldGenerationSizeMb: 256 },
   })
   const watched = { number: -1, at: performance.now(), toldAt: performance.now() }
+
   return new Promise<{
     readonly failures: readonly Failure[]
     readonly progress: readonly Progress[]
@@ -101,21 +109,25 @@ function work(plan: Plan, covered: RegExp | undefined) {
       const number = current[0] as number
       if (number !== watched.number) Object.assign(watched, { number, at: now })
       if (now - watched.at < CASE_MAX_MS) return
+
       const name = targetOf(number).name
       console.log(`HANGS ${name}: npm run fuzz -- --seed ${plan.seed} --case ${number}`)
       failures.push({ number, target: name, error: HANGS, steps: [] })
       void worker.terminate()
     }, 1_000)
+
     worker.on('message', ({ type, value }) => {
       if (type === 'failed') {
         failures.push(value)
         tellFailure(value, plan.seed)
       } else if (type === 'covered') coverage = value
       else progress = value
+
       if (performance.now() - watched.toldAt < 10_000 || type !== 'progress') return
       watched.toldAt = performance.now()
       console.log(`${total(progress, 'inputs')} inputs`)
     })
+
     worker.on('error', reject)
     worker.on('exit', () => {
       clearInterval(timer)

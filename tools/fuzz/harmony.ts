@@ -417,10 +417,12 @@ class HarmonyTrial implements Trial {
         expect(id > 0 && !this.#connections.has(id), 'each dial has a number of its own')
         this.#connections.set(id, { id, endpoint, ...NEW })
         break
+
       case 'send':
         expect(id > 0, 'mailboxes are written to, and nothing else')
         expect(this.#connections.get(id)?.up === true, 'who is written to is up')
         break
+
       case 'write': {
         // The messages or the connection may already be gone.
         const connection = this.#connections.get(id)
@@ -432,14 +434,17 @@ class HarmonyTrial implements Trial {
         this.#harmony.handleWritten(id, this.#now)
         break
       }
+
       case 'close':
         expect(this.#connections.delete(id), 'who is closed is open')
         break
+
       case 'hold':
       case 'resume':
         expect(id < 0, 'who is held is an accepted connection')
         expect(this.#connections.has(id), 'who is held is open')
         break
+
       default:
         if ('peer' in effect) this.#grammar.hear(effect as unknown as PeerEvent)
     }

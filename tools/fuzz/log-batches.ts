@@ -20,8 +20,10 @@ export const logBatchesTarget: Target = statelessTarget('log-batches', (random, 
       const octets = encodeLog({ version: 2, level, sequence, ...RUN, ...rest })
       return { type: 'record', ageMs, octets } as const
     })
+
     const head = { reader: 1, number: 1, sentAt: random.u32(), timeMs: 1, ageMs: 1, name: 'ä' }
     const bytes = encodeLogMessage({ type: 'batch', ...head, ...RUN, entries })
+
     const message = attempt(() => decodeLogMessage(inputOf(random, tally, bytes)))
     if (message?.type === 'batch') collector.handleBatch(PEER, message, { now, timeMs: now })
     for (let event = collector.pollEvent(now); event; event = collector.pollEvent(now)) {
@@ -30,6 +32,7 @@ export const logBatchesTarget: Target = statelessTarget('log-batches', (random, 
       expect(isDate, 'each line has a date')
     }
   }
+
   const { nodes } = collector.diagnostics(0)
   expect(
     nodes.every(({ lost }) => lost >= 0),

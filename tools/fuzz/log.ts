@@ -165,11 +165,14 @@ class LogTrial implements Trial {
         .text1('text')
     } else this.#writeV2(random)
     if (kind > 13) draft.mutate(random)
+
     const frame = draft.take()
     this.#tally.inputs++
     this.#tally.note?.(`${connection}: ${hex(frame)}`)
+
     const record = checkFrame(frame)
     expect(record === undefined || frame.length <= LOG_RECORD_BYTES_MAX, 'octets of a record')
+
     const isOpen = this.#open.has(connection)
     const refusal = this.#collector.handleMessage(connection, [frame], this.#instant)
     if (isOpen && refusal === undefined) {

@@ -178,15 +178,18 @@ class NodeTrial implements Trial {
       honest.on(type, ({ content }) => this.#toHonest.hear(content))
     }
     honest.on('exit', ({ cause }) => expect(this.#ending, `the node stays, exit by ${cause}`))
+
     for (const group of GROUPS) if (group !== '') honest.join(group)
     for (const group of GROUPS.slice(0, 2)) victim.join(group)
     await this.#world.finish(victim.start())
     await this.#world.finish(honest.start())
+
     const { uuid, endpoint = '' } = victim
     this.#port = Number(endpoint.slice(endpoint.lastIndexOf(':') + 1))
     honest.requirePeer({ uuid, endpoint })
     this.#world.pass(1_000)
     expect(victim.peers().length === 1 && honest.peers().length === 1, 'the honest enter')
+
     const host = this.#world.host()
     for (let index = 1; index <= ATTACKERS; index++) {
       // One attacker claims to be the honest peer, another one to be the node itself.
@@ -194,6 +197,7 @@ class NodeTrial implements Trial {
       const name = Math.max(0, index - ATTACKERS + 2)
       const attacker = new Attacker(names[name] as string, name > 0)
       this.#attackers.push(attacker)
+
       const at = { address: '127.0.0.1', port: 0 }
       const server = await host.streams.listen(at, (stream) =>
         this.#accept(attacker, stream as WatchedStream),
@@ -228,19 +232,23 @@ class NodeTrial implements Trial {
       inbox?.destroy()
     }
     this.#world.pass(QUIET_MS)
+
     const [victim, honest] = [this.#victim, this.#honest]
     this.#talkBoth()
     this.#world.run()
     this.#toVictim.end()
     this.#toHonest.end()
+
     const { peers, connections } = victim.diagnostics()
     expect(peers.length === 1 && peers[0]?.uuid === honest.uuid, 'nobody else is known')
     expect(connections === 2, `${connections} connections are left, not 2`)
+
     this.#ending = true
     await this.#world.finish(victim.stop())
     await this.#world.finish(honest.stop())
     this.#world.run()
     this.#world.forget()
+
     expect(this.#grammar.present.size === 0, 'all have left')
     expect(this.#world.streams.length === 0, 'all streams are closed')
     expect(this.#world.nextAt === Number.POSITIVE_INFINITY, 'no timer is set')
@@ -409,6 +417,7 @@ class NodeTrial implements Trial {
         .u32(random.u32())
     else if (kind < 125) this.#leave(random, attacker)
     else this.#message(random, attacker, 30)
+
     if (draft.size > 0) this.#write(attacker, 'says')
   }
 
@@ -514,15 +523,18 @@ class NodeTrial implements Trial {
     const mechanism = new NullMechanism({ socketType: 'ROUTER', identity: attacker.identity })
     const options = { socketType: 'ROUTER', mechanism, limits: ZMTP_LIMITS } as const
     const zmtp = new ZmtpConnection(options, 0)
+
     const deaf = this.#random?.once(40) === true
     attacker.inbox = stream
     attacker.inboxZmtp = zmtp
     if (this.#random?.once(20) === true) stream.other?.stall()
+
     const flush = () => {
       if (attacker.inbox !== stream) return
       for (let part = zmtp.pollOutput(); part; part = zmtp.pollOutput()) stream.write(part)
     }
     if (!deaf) this.#world.defer(flush)
+
     return {
       open: () => {},
       receive: (octets) => {

@@ -77,6 +77,7 @@ class PatternTrial implements Trial {
     const peer = random.pick(present) as Peer | undefined
     this.#tally.inputs++
     this.#tally.note?.(`${this.#type}: act ${kind}, peer ${peer?.number}`)
+
     if (kind < 4) this.#send(random, peer, present)
     else if (kind < 7) this.#receive()
     else if (kind === 7 && this.#pattern instanceof SubscribingPattern) {
@@ -93,6 +94,7 @@ class PatternTrial implements Trial {
       peer.pipe.flush()
     } else if (kind < 13 && this.#type.endsWith('PUB')) this.#subscribe(random, peer)
     else this.#say(random, peer)
+
     const mark = this.#options.sendHighWaterMark || Number.POSITIVE_INFINITY
     for (const { pipe } of present)
       expect(pipe.unsentCount <= mark, 'a queue stays within its mark')

@@ -49,10 +49,12 @@ export class SocketPeer {
     this.#isRaw = socket.type === 'STREAM'
     this.#kind =
       isServer && random.once(4) ? 'intruder' : random.pick(['honest', 'broken'] as const)
+
     const socketType = random.pick(
       socket.type === 'STREAM' ? ['PAIR'] : PARTNERS[socket.type],
     ) as AnySocketType
     this.#type = socketType
+
     const identity = random.once(2) ? NO_BYTES : utf8(`id${random.below(3)}`)
     const inner = new NullMechanism({ socketType, identity })
     const password = utf8(this.#kind === 'intruder' ? '?' : PASSWORD)

@@ -170,12 +170,14 @@ export async function runMany(plan: Plan): Promise<readonly Progress[]> {
   const progress = targets.map(({ name }) => ({ name, cases: 0, cpuMs: 0, ...newTally() }))
   const failures = targets.map(() => new Map<string, Failure>())
   const endAt = performance.now() + plan.seconds * 1_000
+
   for (let goal = 0; goal < plan.inputs && performance.now() < endAt; ) {
     goal = Math.min(plan.inputs, goal + TURN_INPUTS)
     for (const [index, target] of targets.entries()) {
       const tally = progress[index] as Progress
       const failed = failures[index] as Map<string, Failure>
       const share = (goal * target.share) / shares
+
       const before = process.cpuUsage()
       while (tally.inputs < share && performance.now() < endAt && failed.size < FAILURES_MAX) {
         const at = { seed: plan.seed, number: numberOf(target, tally.cases++) }
@@ -190,8 +192,10 @@ export async function runMany(plan: Plan): Promise<readonly Progress[]> {
       const { user, system } = process.cpuUsage(before)
       tally.cpuMs += (user + system) / 1_000
     }
+
     plan.progress?.(progress)
   }
+
   return progress
 }
 

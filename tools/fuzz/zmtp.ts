@@ -175,6 +175,7 @@ class ZmtpTrial implements Trial {
         draft.u8(4).u8(23).u8(4).ascii('PING').u16(0).run(16, count)
       }
     }
+
     const begun = kind >= 38 && kind < 41
     const small = draft.size <= this.#limits.messageBytesMax / 2
     if (kind >= 54 || !small || (begun && this.#bytesMax < 65_000)) this.#faultless = false
@@ -262,6 +263,7 @@ class ZmtpTrial implements Trial {
         digest.octets(event.identity)
         digest.number(event.metadata.size)
         break
+
       case 'message': {
         let bytes = 0
         for (const frame of event.frames) {
@@ -272,15 +274,18 @@ class ZmtpTrial implements Trial {
         expect(event.frames.length <= this.#limits.messageFramesMax, 'frames of a message')
         break
       }
+
       case 'pong':
         digest.octets(event.context)
         break
+
       case 'subscribe':
       case 'cancel':
         expect(this.#socketType === 'PUB', 'nobody but a PUB is subscribed to')
         expect(event.topic.length <= TOPIC_BYTES_MAX, 'octets of a topic')
         digest.octets(event.topic)
         break
+
       case 'closed':
         digest.word(event.error.message)
         break
@@ -346,6 +351,7 @@ class ZmtpTrial implements Trial {
       // The pieces decide how far each side has read, so both read everything first.
       this.#flush(random)
       if (this.#closed) return
+
       const messageBytesMax = random.pick([1_000, 70_000])
       this.#limits = { ...this.#limits, messageBytesMax }
       this.#bytesMax = Math.max(this.#bytesMax, messageBytesMax)
@@ -353,9 +359,11 @@ class ZmtpTrial implements Trial {
       this.#tally.note?.(`messages of ${messageBytesMax} octets are allowed`)
       return
     }
+
     const frames = Array.from({ length: 1 + random.below(3) }, () => new Uint8Array(sizeOf(random)))
     const context = new Uint8Array(random.below(PING_CONTEXT_BYTES_MAX + 1))
     this.#tally.note?.(kind === 1 ? 'a PING of ours' : `a message of ours, ${frames.length} frames`)
+
     for (const connection of [this.#whole, this.#cut]) {
       if (!connection.ready) continue
       const before = connection.outputBytes
@@ -364,6 +372,7 @@ class ZmtpTrial implements Trial {
       else if (connection.heartbeats) connection.ping(context)
       if (connection === this.#whole) this.#ownBytes += connection.outputBytes - before
     }
+
     if (this.#drained) this.#drain()
   }
 }

@@ -58,6 +58,7 @@ export function film(
   const pane = { width: columns * CELL.width + 2 * EDGE, height: BAR + rows * CELL.height + EDGE }
   const width = reels.length * (pane.width + EDGE) + EDGE
   const height = pane.height + 2 * EDGE
+
   const styles = [...STYLE]
   const drawn = reels.map(({ title, pictures }, index) => {
     const strips = Array.from({ length: rows }, (_, row) => {
@@ -65,16 +66,19 @@ export function film(
       const name = `s${index}r${row}`
       const moves = strip.map(({ at }, step) => move((at / ms) * 100, step))
       if (strip.length > 1) styles.push(keyframes(name, { moves, last: strip.length - 1, ms }))
+
       const letters = strip.flatMap(({ runs }, step) => runs.map((run) => draw(run, step)))
       if (letters.length === 0) return ''
       const place = `y="${BAR + row * CELL.height}" width="${columns * CELL.width}" height="${CELL.height}"`
       return `<svg x="${EDGE}" ${place}><g class="${name}">${letters.join('')}</g></svg>`
     })
+
     const x = EDGE + index * (pane.width + EDGE)
     const box = `<rect width="${pane.width}" height="${pane.height}" rx="8" fill="#1b2028" stroke="#4c566a"/>`
     const head = `<text class="t" x="${pane.width / 2}" y="18">${escaped(title)}</text>`
     return `<svg x="${x}" y="${EDGE}" width="${pane.width}" height="${pane.height}">${box}${head}${strips.join('')}</svg>`
   })
+
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img">`,
     `<title>${escaped(text)}</title>`,

@@ -127,8 +127,10 @@ export async function churn(
     faults.push(text)
     tell.fault?.(text)
   }
+
   const run = new Run(owner, options, fault)
   await run.start()
+
   const beganAt = performance.now()
   const phases: Phase[] = []
   while (
@@ -139,6 +141,7 @@ export async function churn(
     tell.phase?.(phase, phases.length)
     phases.push(phase)
   }
+
   await run.end()
   for (const text of judge(phases)) fault(text)
   return { phases, nodeCount: run.nodeCount, faults }

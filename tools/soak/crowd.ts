@@ -141,6 +141,7 @@ function act(): void {
   const firstIndex = what < 2 * stopShare ? told.observerCount : 0
   const seat = seats[firstIndex + random.below(told.count - firstIndex)]
   if (seat === undefined) return
+
   if (what < 2 * stopShare) {
     if (!seat.up) {
       if (random.once(2)) replace(seat)
@@ -151,6 +152,7 @@ function act(): void {
     }
     return
   }
+
   const group = random.pick(GROUPS)
   const size = random.once(100) ? 100_000 : random.below(400)
   if (what < 0.2) {

@@ -32,6 +32,7 @@ export async function cuts({ count, ...options }: CutsOptions): Promise<CutsOutc
   const random = new Random().seed(options.seed, 0, 0)
   const backBytes = options.isOneWay ? LATE_BYTES : ANSWER_BYTES
   let cutCount = 0
+
   const network = new BreakableNetwork({
     plan: () => (cutCount < count ? planCut(random, backBytes) : undefined),
     broken: () => {
@@ -41,9 +42,11 @@ export async function cuts({ count, ...options }: CutsOptions): Promise<CutsOutc
       for (const connection of network.connections) connection.break(random.once(2))
     },
   })
+
   const speakers = new Speakers(network, options)
   try {
     await speakers.start()
+
     const startedAt = performance.now()
     while (cutCount < count && speakers.faults.length === 0) {
       const before = cutCount
@@ -51,6 +54,7 @@ export async function cuts({ count, ...options }: CutsOptions): Promise<CutsOutc
         return cutCount > before || speakers.faults.length > 0
       })
     }
+
     const calmAt = performance.now()
     const faults = await speakers.settle()
     const { messageCount, bytes } = speakers

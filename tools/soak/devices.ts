@@ -41,17 +41,20 @@ async function runServer(): Promise<void> {
 
 async function runSensor(): Promise<void> {
   await lyre.waitForPeers(2, { group: 'SOAK' })
+
   // It lives as long as the program, as the signal of an application does.
   const { signal } = new AbortController()
   const call = (target: string, options: object = {}, ...args: unknown[]): Promise<unknown> => {
     const [service = '', method = ''] = target.split('.')
     return methodOf(use(lyre, defineService(service), { signal, ...options }), method)(...args)
   }
+
   const cancelled = (): Promise<unknown> => {
     const controller = new AbortController()
     setImmediate(() => controller.abort())
     return call('store.wait', { signal: controller.signal })
   }
+
   const failures: readonly ((index: number) => Promise<unknown>)[] = [
     (index) => call('store.fail', {}, { index, at: new Date() }),
     (index) => call(`store.missing${index}`),
@@ -62,6 +65,7 @@ async function runSensor(): Promise<void> {
     () => call('lamp.fail'),
     () => call('lamp.ignore', { timeoutMs: 5 }),
   ]
+
   const play = async (count: number): Promise<number> => {
     let failedCount = 0
     for (let first = 0; first < count; first += BATCH) {
@@ -76,6 +80,7 @@ async function runSensor(): Promise<void> {
     }
     return failedCount
   }
+
   process.on('message', async (count) => {
     if (typeof count === 'number') process.send?.(await play(count))
   })

@@ -84,9 +84,11 @@ export async function playTab(link: string, count: number): Promise<number> {
   const events = await new Promise<IncomingMessage>((resolve, reject) =>
     get(`${origin}/lyre/events`, { headers }, resolve).on('error', reject),
   )
+
   const progress = new Progress()
   const head = { tab: randomBytes(16).toString('hex'), isNew: true, stream: '', seen: 0, first: 1 }
   let [newsCount, replyCount, failedCount] = [0, 0, 0]
+
   const lines = createInterface({ input: events }).on('error', () => {})
   lines.on('line', (text) => {
     if (text === '') return
@@ -101,12 +103,14 @@ export async function playTab(link: string, count: number): Promise<number> {
     newsCount++
     progress.wake()
   })
+
   const post = async (commands: object[], isLast = false): Promise<void> => {
     const body = JSON.stringify({ ...head, commands, isLast })
     const response = await fetch(`${origin}/lyre/post`, { method: 'POST', headers, body })
     if (!response.ok) throw new Error(await response.text())
     head.first += commands.splice(0, Number(await response.text()) + 1 - head.first).length
   }
+
   /** Posts again after each line, as a browser does, until the commands have their replies. */
   const run = async (commands: object[], failedMin: number): Promise<void> => {
     while (commands.length > 0 || replyCount < head.first - 1 || failedCount < failedMin) {
@@ -115,6 +119,7 @@ export async function playTab(link: string, count: number): Promise<number> {
       await progress.until(() => newsCount > before)
     }
   }
+
   try {
     await progress.until(() => head.stream !== '')
     await run([{ start: { name: 'tab' } }, { waitForPeers: 3, group: 'SOAK' }, { join: 'SOAK' }], 0)

@@ -21,6 +21,7 @@ t.test(
       env: {},
     })
     t.teardown(() => pipe.kill('SIGKILL'))
+
     let writtenBytes = 0
     const written = new Promise((resolve) =>
       pipe.stdout.on('data', ({ length }) => {
@@ -28,13 +29,16 @@ t.test(
         if (writtenBytes > 6 * 60_000_000) resolve(true)
       }),
     )
+
     const [peer] = await ada.lyre.waitForPeers(1)
     pipe.stdin.write('{"waitForPeers":1}\n')
+
     const bytes = Buffer.alloc(60_000_000, '€ and text')
     for (const content of [bytes.toString(), { base64: bytes.toString('base64') }]) {
       pipe.stdin.write(`${JSON.stringify({ whisper: 'ada', content })}\n`)
       t.ok(bytes.equals((await ada.next('whisper')).content[0]))
     }
+
     ada.lyre.whisper(peer, new Uint8Array(60_000_000))
     t.ok(await written, 'each zero became six characters')
   },

@@ -36,6 +36,7 @@ export async function memorySoak(
   const folder = mkdtempSync(join(tmpdir(), 'lyre-soak-'))
   const [key, port] = [join(folder, 'key'), String(beaconPort)]
   writeFileSync(key, (await createNetworkKey()).format(), { mode: 0o600 })
+
   const probe = new URL('dist-soak/tools/soak/probe.js', ROOT)
   const start = (path: string, ...args: string[]): ChildProcess =>
     fork(new URL(path, ROOT), args, {
@@ -43,16 +44,19 @@ export async function memorySoak(
       env: {},
       stdio: ['pipe', 'pipe', 'inherit', 'ipc'],
     })
+
   const flags = ['--interface', '127.0.0.1', '--port', port, '--key', key, '--group', 'SOAK']
   const children = {
     sensor: start('dist-soak/tools/soak/devices.js', 'sensor', port, key),
     server: start('dist-soak/tools/soak/devices.js', 'server', port, key),
     pipe: start('dist/src/cli/main.js', 'pipe', ...flags),
   }
+
   const ends = Object.entries(children).map(async ([name, child]): Promise<never> => {
     const [code, signal] = await once(child, 'exit')
     throw new Error(`the ${name} ended with ${signal ?? code}`)
   })
+
   try {
     return await Promise.race([play(children, Math.ceil(count / ROUNDS), report), ...ends])
   } finally {
@@ -70,10 +74,12 @@ async function play(
   const { sensor, server } = children
   const pipe = new PipeDriver(children.pipe)
   const [[link]] = await Promise.all([once(server, 'message'), once(sensor, 'message')])
+
   const tabCount = Math.ceil(count / 10)
   const roundCount = 2 * count + tabCount
   const faults: string[] = []
   const rounds: Uses[] = []
+
   for (let round = 1; round <= ROUNDS; round++) {
     const counts = await Promise.all([
       ask<number>(sensor, count),
@@ -82,11 +88,13 @@ async function play(
     ])
     const failedCount = counts.reduce((sum, each) => sum + each)
     if (failedCount !== roundCount) faults.push(`${failedCount} of ${roundCount} calls failed`)
+
     const uses: Record<string, NodeJS.MemoryUsage> = {}
     for (const [name, child] of Object.entries(children)) uses[name] = await ask(child, 'measure')
     rounds.push(uses)
     report(uses, round)
   }
+
   const heardCount = await ask<number>(server, 'count')
   if (heardCount !== ROUNDS * roundCount) {
     faults.push(`the server heard ${heardCount} of ${ROUNDS * roundCount} messages`)

@@ -162,16 +162,19 @@ export async function mqttSoak({
   const random = new Random().seed(seed, 0, 0)
   const broker = new Mosquitto(random.once(2))
   await broker.start()
+
   const direct = await new Link(broker.path, BYTES_PER_SECOND.fast).listen()
   const slow = () => new Link(broker.path, BYTES_PER_SECOND.slow).listen()
   const house = new Site('house', await slow(), beaconPorts[0])
   const barn = new Site('barn', await slow(), beaconPorts[1])
   const devices: State = { plug: { power: 0 }, door: { power: 0 } }
   const world = { random, broker, direct, house, barn, devices }
+
   const device = mqtt.connect(direct.url, { reconnectPeriod: 200 }).on('error', () => {})
   const report = (name: string) =>
     device.publish(`home/${name}`, JSON.stringify(devices[name]), { retain: true })
   device.on('connect', () => Object.keys(devices).forEach(report))
+
   const changes = new Random().seed(seed, 1, 0)
   const changing = setInterval(() => {
     const node = changes.pick([house, barn]).nodes.get(changes.pick(NAMES))
@@ -180,13 +183,16 @@ export async function mqttSoak({
     devices[name] = { power: changes.below(3) }
     if (device.connected) report(name)
   }, 100)
+
   try {
     for (const site of [house, barn]) {
       await Promise.all([site.display.start(), ...NAMES.map((name) => site.startNode(name))])
       await site.startBridge()
     }
+
     const faults = await playFaults(world)
     clearInterval(changing)
+
     const calmAt = performance.now()
     let differences = await compare(world)
     while (differences.length > 0 && performance.now() < calmAt + calmMsMax) {

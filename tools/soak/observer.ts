@@ -158,21 +158,25 @@ export class Observer {
       this.#fault(`a damaged ${event.type} of ${peer.name}`)
       return
     }
+
     if (head.roll > 0) contact.roll = head.roll
     const { number } = head
     const road = event.type === 'shout' ? event.group : 'whisper'
     const told = `${event.type} ${number} (in ${head.contact}) of ${peer.name} on ${road}`
     const highest = this.#highest.get(peer.uuid) ?? new Map<string, number>()
     this.#highest.set(peer.uuid, highest)
+
     const last = contact.heard.get(road)
     if (number <= (highest.get(road) ?? 0)) {
       this.#fault(`${told} after ${highest.get(road)}: twice, or out of order`)
     }
+
     // A node that leaves a group and joins again misses shouts. No node leaves EVERYBODY.
     const whole = road === 'whisper' || road === EVERYBODY
     if (whole && last !== undefined && number !== last + 1) {
       this.#fault(`${told} after ${last}: a gap`)
     }
+
     if (event.type === 'whisper') this.#whispered(event, { head, contact, told })
     contact.heard.set(road, number)
     highest.set(road, number)
@@ -194,13 +198,16 @@ export class Observer {
     const highest = this.#highest.get(peer.uuid)?.get('whisper') ?? 0
     const missed = this.#missing.get(peer.uuid) ?? 0
     this.#missing.set(peer.uuid, missed + Math.max(0, number - highest - 1))
+
     if (index === contact.theirIndex) return
     if (index < contact.theirIndex) this.#fault(`${told} after contact ${contact.theirIndex}`)
     contact.theirIndex = index
     contact.heard.delete(EVERYBODY)
+
     const newest = this.#newest.get(peer.uuid) ?? 0
     if (index <= newest) return
     this.#newest.set(peer.uuid, index)
+
     // A kept message may follow without earlier ones of its own contact, whose exit was not reported then.
     const missing = missed + Math.max(0, first - highest - 1)
     if (lost !== null && missing > lost) {

@@ -184,6 +184,7 @@ async function main(): Promise<string[]> {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.once(signal, () => end().then(() => process.exit(1)))
   }
+
   const faults: string[] = []
   print(`seed ${seed}, beacon port ${beaconPort}, 2 processes of ${values.nodes} nodes`)
   try {
@@ -207,6 +208,7 @@ async function main(): Promise<string[]> {
   } finally {
     await end()
   }
+
   const count = Number(values.cycles)
   if (count > 0) {
     print(`${count} times one node sees another come and go`)
@@ -217,6 +219,7 @@ async function main(): Promise<string[]> {
       faults.push(fault)
     }
   }
+
   if (Number(values.messages) > 0) faults.push(...(await memoryOnly()))
   return faults
 }

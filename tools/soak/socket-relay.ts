@@ -19,6 +19,7 @@ export async function startRelay(port: number, random: Random): Promise<Relay> {
   const server = createServer({ noDelay: true }, (near) => {
     const far = connect({ port, host: '127.0.0.1', noDelay: true })
     let leftBytes = 1 + random.below(random.once(3) ? EARLY_BYTES : LATE_BYTES)
+
     const pass = (from: Socket, to: Socket): void => {
       open.add(from)
       from.on('error', () => {})
@@ -27,20 +28,24 @@ export async function startRelay(port: number, random: Random): Promise<Relay> {
         to.destroy()
       })
       from.on('drain', () => to.resume())
+
       from.on('data', (bytes: Buffer) => {
         if (leftBytes <= 0) return
         if (!to.write(bytes.subarray(0, leftBytes))) from.pause()
         leftBytes -= bytes.length
         if (leftBytes > 0) return
+
         relay.cutCount++
         if (random.once(2) && !from.writableEnded) from.resetAndDestroy()
         else from.destroy()
       })
     }
+
     pass(near, far)
     pass(far, near)
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
+
   const relay = {
     address: `tcp://127.0.0.1:${(server.address() as AddressInfo).port}`,
     cutCount: 0,

@@ -97,6 +97,7 @@ function routing(mechanism: 'NULL' | 'CURVE'): Talk {
     curveServerKey: publicKey,
     curveSecretKey: zmq.curveKeyPair().secretKey,
   }
+
   return {
     name: `dealer and router with ${mechanism}`,
     partner: 'DEALER',
@@ -130,6 +131,7 @@ function requests(): Talk {
         relaxed: true,
         correlate: true,
       })
+
       const last = new Map<number, number>()
       const act = async (): Promise<void> => {
         const request = ledger.write(number)

@@ -57,14 +57,17 @@ export async function socketsSoak(
   const random = new Random().seed(seed, 0, 0)
   const endAt = performance.now() + minutes * 60_000
   const stages = await Promise.all(createTalks().map((talk) => open(talk, random)))
+
   const faults: string[] = []
   const serving = stages.map(({ talk, ledger }) =>
     talk.serve(ledger).catch((error) => faults.push(`${talk.name}: ${error}`)),
   )
+
   const sum = (countOf: (stage: Stage) => number) =>
     stages.reduce((all, stage) => all + countOf(stage), 0)
   const firstBytes = remainingMemory().arrayBuffers
   let warmBytes = Number.POSITIVE_INFINITY
+
   try {
     for (
       let round = 1;
@@ -73,6 +76,7 @@ export async function socketsSoak(
     ) {
       const troubledBytes = (await playRound(stages, random)) - firstBytes
       await eventually('the budget is whole again', isBudgetWhole)
+
       const { heapUsed, arrayBuffers } = remainingMemory()
       const calmBytes = heapUsed + arrayBuffers
       if (round === WARM_ROUNDS) warmBytes = calmBytes
@@ -82,6 +86,7 @@ export async function socketsSoak(
         faults.push(`peers made the sockets take ${troubledBytes} bytes`)
       for (const { talk, ledger } of stages)
         faults.push(...ledger.faults.slice(0, 3).map((fault) => `${talk.name}: ${fault}`))
+
       const counts = {
         messageCount: sum(({ ledger }) => ledger.count),
         cutCount: sum(({ relay }) => relay.cutCount),
@@ -95,6 +100,7 @@ export async function socketsSoak(
     }
     await Promise.all(serving)
   }
+
   return faults
 }
 
@@ -108,6 +114,7 @@ async function open(talk: Talk, random: Random): Promise<Stage> {
 async function playRound(stages: readonly Stage[], random: Random): Promise<number> {
   const ends = stages.map(({ port, talk }) => startTroubles(port, talk.partner, random))
   const lateAt = performance.now() + ROUND_MS_MAX
+
   const visit = async ({ talk, ledger, relay }: Stage, goal: number): Promise<void> => {
     const isDue = (): boolean => ledger.count < goal && performance.now() < lateAt
     while (isDue()) {
@@ -122,6 +129,7 @@ async function playRound(stages: readonly Stage[], random: Random): Promise<numb
     }
     if (ledger.count < goal) ledger.faults.push('honest peers make no progress')
   }
+
   try {
     await Promise.all(
       stages.flatMap((stage) =>

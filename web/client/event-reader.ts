@@ -64,6 +64,7 @@ export class EventReader {
       })
       if (!response.headers.has(SERVER_HEADER)) return undefined
       if (response.status === 401 || response.status === 403) return await response.text()
+
       const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
       let rest = ''
       while (this.#listeners.size > 0) {
@@ -71,6 +72,7 @@ export class EventReader {
         if (done) break
         clearTimeout(timer)
         timer = setTimeout(abort, SILENCE_MS)
+
         const lines = value.split('\n')
         lines[0] = rest + lines[0]
         rest = lines.pop() ?? ''

@@ -47,6 +47,7 @@ export class PeerBook {
       ...fields
     } = line as unknown as EventLine
     if (type === 'warning' || type === 'overrun') return { type, ...fields } as unknown as LyreEvent
+
     if (type === 'enter')
       this.peers.set(uuid, { uuid, name, endpoint, headers, groups: [], state: 'entered' })
     let peer = this.peers.get(uuid)
@@ -55,13 +56,16 @@ export class PeerBook {
       peer = { ...peer, device }
       this.peers.set(uuid, peer)
     }
+
     if (type === 'value') return this.#readValue(uuid, fields)
     if (peer === undefined) return undefined
+
     const { group, content } = fields
     if (type === 'join') peer = { ...peer, groups: [...peer.groups, group] }
     if (type === 'leave') peer = { ...peer, groups: peer.groups.filter((each) => each !== group) }
     if (type === 'evasive' || type === 'silent') peer = { ...peer, state: type }
     if (type === 'heard') peer = { ...peer, state: 'entered' }
+
     if (type === 'exit') this.peers.delete(uuid)
     else this.peers.set(uuid, peer)
     return { type, peer, ...fields, ...(content && { content: content.map(frameOf) }) } as LyreEvent

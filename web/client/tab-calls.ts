@@ -63,6 +63,7 @@ export class TabCalls {
           ms: hasTime ? Number.POSITIVE_INFINITY : endAt - performance.now(),
           late: () => slowValidator(part, target),
         })
+
       const prepare = async (): Promise<BridgedCall> => {
         await this.#callQueues.take(`to ${service.name}`, () => check('arguments', args))
         const { idempotent } = rules
@@ -70,6 +71,7 @@ export class TabCalls {
         const timeoutAt = (await this.#serverNow()) + endAt - performance.now()
         return Number.isFinite(endAt) ? { ...call, timeoutAt } : call
       }
+
       const accept = (value: unknown, isStream: boolean): unknown =>
         check('result', value, isStream)
       const explain = (error: unknown): unknown => explained(error, target, site)

@@ -14,16 +14,19 @@ export function ChatPane(props: ChatProps): VNode {
   const { chat, firstRoom } = props
   const { lyre, partner, room } = chat
   const field = useRef<HTMLInputElement>(null)
+
   const submit = (event: Event): void => {
     event.preventDefault()
     const input = field.current!
     const typed = input.value.trim()
     input.focus()
     if (typed === '' || chat.isJoining) return
+
     input.value = ''
     void (chat.lyre ? chat.send(typed) : chat.join(typed, firstRoom))
     document.querySelector('.conversation')?.scrollTo(0, 0)
   }
+
   return (
     <section class="chat" aria-label="Chat">
       <div class="title">

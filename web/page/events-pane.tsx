@@ -10,15 +10,18 @@ export function EventsPane({ viewer, viewModel }: PaneProps): VNode {
   const [held, setHeld] = useState<readonly ViewEvent[]>()
   const { withMessages, node, group } = viewer
   useLayoutEffect(() => setHeld(undefined), [node, group])
+
   const events = (held ?? viewModel.events).filter((event) => {
     if (event.kind !== 'message') return true
     // Value events, the only messages without a receiver, are hidden unless a node is chosen. A few sensors would flood the list.
     const isValue = !viewModel.run && (event.group ?? event.peer) === undefined
     return withMessages && (!isValue || node !== undefined)
   })
+
   const subject =
     node === undefined ? group : (viewModel.nodes.find(({ id }) => id === node)?.name ?? 'one node')
   const [latest] = events
+
   return (
     <section class="events" aria-label="Events">
       <div class="title">

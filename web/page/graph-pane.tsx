@@ -12,6 +12,7 @@ export function MapPane(props: PaneProps): VNode {
   const { viewer, chat, viewModel } = props
   const canvas = useRef<HTMLCanvasElement>(null)
   const graph = useRef<Graph | null>(null)
+
   const { node, group } = viewer
   const own = chat.lyre?.uuid
   const sides = JSON.stringify(viewModel.run?.sides)
@@ -19,9 +20,11 @@ export function MapPane(props: PaneProps): VNode {
     graph.current ??= new Graph(canvas.current!, (id) => viewer.choose(id))
     graph.current.show(viewModel, { node, group, own })
   }, [viewModel.nodes, viewModel.links, viewModel.events, sides, node, group, own])
+
   const groups = groupsOf(viewModel.nodes, FILTERS_MAX)
   if (group !== undefined && !groups.some(([name]) => name === group)) groups.push([group, 0])
   const faults = viewModel.run?.faults ?? []
+
   return (
     <section class="map" aria-label="Graph">
       <fieldset class="filters" aria-label="Show a group">
@@ -74,6 +77,7 @@ function Legend({ viewModel: { run } }: PaneProps): VNode {
   const conditions = run
     ? (['here', 'asleep', 'crashed', 'gone'] as const)
     : (['here', 'evasive', 'silent', 'gone'] as const)
+
   return (
     <ul class="legend" aria-label="Legend">
       {conditions.map((condition) => (

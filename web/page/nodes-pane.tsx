@@ -15,11 +15,13 @@ export function NodesPane(props: PaneProps): VNode {
   const { viewer, viewModel, chat } = props
   const [search, setSearch] = useState('')
   const [current, setCurrent] = useState<string>()
+
   const chosen = viewer.node
   useLayoutEffect(() => {
     document.getElementById(chosen === undefined ? `node-${current}` : 'details')?.focus()
     if (chosen !== undefined) setCurrent(chosen)
   }, [chosen])
+
   // In a real network, the nodes that need attention come first.
   const rank = ({ condition, death }: ViewNode): number =>
     Number(viewModel.run !== null || condition === 'here' || (condition === 'gone' && !death))
@@ -27,6 +29,7 @@ export function NodesPane(props: PaneProps): VNode {
     .filter(({ name }) => name.toLowerCase().includes(search.toLowerCase()))
     .sort((one, other) => rank(one) - rank(other) || inOrder(one.name, other.name))
   const tabStop = nodes.find(({ id }) => id === current) ?? nodes[0]
+
   return (
     <section class="nodes" aria-label="Nodes">
       {chosen !== undefined ? (
@@ -104,6 +107,7 @@ function Details(props: PaneProps): VNode {
   const name = useRef('')
   name.current = node?.name ?? name.current
   const { id = '', kind = 'program', condition = 'gone' } = node ?? {}
+
   const whisper = (): void => {
     chat.whisperTo({ uuid: id, name: name.current })
     viewer.unfold('chat')
@@ -113,6 +117,7 @@ function Details(props: PaneProps): VNode {
     operatorOf(viewer).prepareCall(service, { uuid: id, name: name.current })
   const showLog = (): void =>
     viewer.change({ pane: 'log', log: { ...viewer.log, node: name.current, search: '' } })
+
   const canCall = viewModel.canAct && condition !== 'gone'
   return (
     <>

@@ -139,6 +139,7 @@ export class Viewer {
         this.#wake = resolve
         setTimeout(resolve, REFRESH_MS)
       })
+
       const { node, group, withMessages } = this
       const place = this.#nextPlace(Math.min(performance.now() - askedAt, 5 * REFRESH_MS))
       askedAt = performance.now()
@@ -150,12 +151,14 @@ export class Viewer {
         ...place,
         ...this.#valuesQuery(plotter),
       }
+
       // The server sends the parts that have changed.
       const changes = await this.request<PageViewModel>({ scene: query }).catch(() => undefined)
       if (changes !== undefined) {
         this.#show({ ...this.viewModel, ...changes }, query, place)
         if (query.lines) plotter.take(this.viewModel?.lines ?? [])
       }
+
       if (this.#wanted.length === 0) await delay
       // A hidden tab gets no animation frames, so this pauses the polling.
       await new Promise(requestAnimationFrame)

@@ -40,14 +40,17 @@ export function Page({ viewer, chat }: Omit<PaneProps, 'viewModel'>): VNode {
       </main>
     )
   }
+
   const props = { viewer, chat, viewModel }
   const { room } = viewModel
   if (room === null && viewer.pane === 'chat') viewer.pane = viewer.middle
   const sides = SIDES.filter((side) => side !== 'chat' || room !== null)
   const panes: Pane[] = [...(viewModel.run ? (['map'] as const) : VIEWS), ...sides]
+
   const { pane } = viewer
   const shown = sides.filter((side) => viewer.shows(side))
   if (shown.includes('chat')) chat.unread = 0
+
   return (
     <>
       <Head {...props} sides={sides} />
@@ -125,6 +128,7 @@ function Folds({ viewer, chat, sides }: SidesProps): VNode {
 function Head(props: SidesProps): VNode {
   const { viewer } = props
   const { nodes, run, invitation, isSealed, canAct } = props.viewModel
+
   const count = (wanted: string): number =>
     nodes.filter(({ condition }) => condition === wanted).length
   const problems = (['evasive', 'silent', 'asleep', 'crashed'] as const)
@@ -134,10 +138,12 @@ function Head(props: SidesProps): VNode {
   if (dead.length > 0) problems.unshift(goneText(dead.map(({ name }) => label(name, 20))))
   const reportedCount = reportedTroubles(props.viewModel).length
   if (reportedCount > 0) problems.push(counted(reportedCount, 'problem'))
+
   const status = viewer.isConnected
     ? problems.join(', ')
     : 'No connection to the server. Trying again…'
   const present = counted(nodes.length - count('gone'), 'node')
+
   return (
     <header>
       <img src="lyre/icon.svg" alt="Lyre" width="32" height="32" />

@@ -52,6 +52,7 @@ function Player(props: RunProps): VNode {
     run.result && run.at >= toAt
       ? viewer.goTo(fromAt, true)
       : viewer.change({ isPlaying: !isPlaying })
+
   return (
     <>
       <Finding {...props} />
@@ -99,11 +100,13 @@ function Finding({ viewer, run }: RunProps): VNode | null {
   const { finding, check, faults = [] } = run.result ?? {}
   const at = (finding ?? check)?.at
   if (at === undefined) return null
+
   const { node, peer, expected, seen }: Partial<RunResult['finding']> = { ...check, ...finding }
   const show = (): void => {
     viewer.change({ node: run.failedNode, group: undefined })
     viewer.goTo(at)
   }
+
   return (
     <div class="finding">
       <p>

@@ -27,12 +27,15 @@ export function writeRangeHead(
     response.writeHead(status, { ...more, 'content-length': 0 })
     return { start: 0, length: 0 }
   }
+
   // Check If-Match, which some download managers send when they resume, so that they never join parts of two versions.
   if (!needed.split(',').some((tag) => ['*', etag].includes(tag.trim()))) return refuse(412)
+
   const isRanged = method === 'GET' && etag !== undefined && wanted === etag
   const range = isRanged ? readRange(text, bytes) : undefined
   if (range !== undefined && range.length <= 0)
     return refuse(416, { 'content-range': `bytes */${bytes}` })
+
   const { start, length } = range ?? { start: 0, length: bytes }
   response.writeHead(range ? 206 : 200, {
     ...headers,

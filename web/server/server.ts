@@ -35,19 +35,23 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
   const { lyre } = subject
   checkOptions(lyre === undefined ? 'serveRun()' : 'serveWeb()', options)
   const { host = '127.0.0.1', aliases = [], room = 'CHAT', peersMax = 32, cert, certKey } = options
+
   const certificate = cert === undefined ? undefined : await Certificate.read({ cert, certKey })
   const addresses = new Addresses({ host, aliases, certificate, lyre })
   const isSealed = Boolean(lyre?.diagnostics().security)
   if (isSealed && !options.inTheClear) checkEncrypted(host, addresses)
+
   // Loopback needs no token in an open network, where any local user could run a node anyway. An alias or a certificate implies remote
   // access.
   const isOpen = isLoopback(host) && !isSealed && aliases.length === 0 && !addresses.isSecure
   const token = options.token ?? (isOpen ? undefined : drawToken())
   const app = options.app === undefined ? undefined : await findApp(options.app)
+
   const listener = await listen(host, options.port, certificate)
   const { address, port } = listener.server.address() as AddressInfo
   const linkTo = (path: string): string =>
     `${addresses.linkRoot(address, port)}${path.slice(1)}${token === undefined ? '' : `#token=${token}`}`
+
   const joinPath = app === undefined ? '/?chat' : APP_PATH
   let invitation: Invitation | null = null
   const invite = (): Invitation | null => {
@@ -55,6 +59,7 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
     if (addresses.isPublic && invitation?.url !== url) invitation = { url, code: codeOf(url) }
     return invitation
   }
+
   const { readOnly: isReadOnly = false } = options
   const canAct = lyre !== undefined && peersMax > 0 && !isReadOnly
   const clock = lendClock(systemHost.clock, () => {})
@@ -73,9 +78,11 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
       canAct,
     }),
   })
+
   const frameOrigins = (options.frameOrigins ?? []).map((url) => new URL(url).origin)
   const site = { tabs, posts: new PostReader(), token, app, addresses, frameOrigins }
   listener.server.on('request', (request, response) => void answer(site, request, response))
+
   let closed: Promise<void> | undefined
   const close = (): Promise<void> => {
     subject.close()
@@ -83,6 +90,7 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
     closed ??= tabs.close()
     return closed
   }
+
   return {
     port,
     get url() {

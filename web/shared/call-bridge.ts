@@ -71,6 +71,7 @@ export class CallBridge {
     const id = ++this.#count
     const filler = new AnswerFiller()
     let untakenCount = 0
+
     const forget = (): boolean => {
       stopListening()
       stopTimer?.()
@@ -80,15 +81,18 @@ export class CallBridge {
       filler.left?.()
       filler.fail(signal?.aborted ? signal.reason : explain(error))
     }
+
     const begin = async (): Promise<void> => {
       const call = await prepare()
       signal?.throwIfAborted()
       if (this.#outgoing.has(id)) this.#send('call', id, call, call.isExact)
     }
+
     const taken = (): void => {
       untakenCount--
       this.#send('taken', id)
     }
+
     const take = async ({ step, data, frames }: CallStep): Promise<void> => {
       const value = unpack(data, frames)
       if (step === 'stream') filler.begin()
@@ -101,9 +105,11 @@ export class CallBridge {
         forget()
       }
     }
+
     filler.left = () => forget() && this.#send('cancel', id)
     const stopListening = onAbort(signal, () => fail(undefined))
     const stopTimer = options.startTimer?.(fail)
+
     // Validators may be asynchronous, and no value may overtake another one.
     let last = begin().catch(fail)
     this.#outgoing.set(id, (step) => {
@@ -112,6 +118,7 @@ export class CallBridge {
         fail(new CallError('result', 'more values came than were asked for'))
       } else last = last.then(() => take(step)).catch(fail)
     })
+
     return filler.answer
   }
 
@@ -147,12 +154,14 @@ export class CallBridge {
   async #answer({ id, data, frames }: CallStep): Promise<void> {
     const controller = new AbortController()
     const { signal } = controller
+
     let credit = WINDOW
     let wake = (): void => {}
     const taken = (): void => {
       credit = Math.min(credit + 1, WINDOW)
       wake()
     }
+
     let call: BridgedCall | undefined
     let left: Promise<void> | undefined
     let end = (_: Promise<void> | undefined): void => {}
@@ -162,18 +171,22 @@ export class CallBridge {
     const send = (step: CallStep['step'], value?: unknown): void => {
       if (!signal.aborted) this.#send(step, id, value, step !== 'error' && call?.isExact === true)
     }
+
     signal.addEventListener('abort', () => this.#incoming.delete(id) && wake())
     this.#incoming.set(id, { cancel: () => controller.abort(), taken })
+
     try {
       call = unpack(data, frames) as BridgedCall
       const result = await this.#handlers.run(call, signal, ended)
       if (!isStream(result)) return send('result', result)
+
       const values = new HandlerStream(result)
       const leave = (): void => {
         left = leaveStream(values)
       }
       if (signal.aborted) return leave()
       signal.addEventListener('abort', leave)
+
       send('stream')
       while (!signal.aborted) {
         const { done, value } = await values.next()

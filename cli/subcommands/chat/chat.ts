@@ -121,11 +121,13 @@ class Chat {
     const ended = new Promise<void>((resolve) => {
       this.#left.signal.addEventListener('abort', () => resolve())
     })
+
     const events = await this.#start(this.#lyre, groups)
     if (!this.#interactive) this.#pause(this.#waitForPeers())
     const terminal = this.#openTerminal()
     signal.addEventListener('abort', quit)
     if (signal.aborted) quit()
+
     if (intro !== undefined && !json) terminal.print(intro)
     this.#follow(events)
     this.#conversation.greet()
@@ -133,8 +135,10 @@ class Chat {
       () => this.#conversation.pollPresence(Date.now()),
       PRESENCE_INTERVAL_MS,
     )
+
     await ended
     clearInterval(presenceTimer)
+
     let isHeard = true
     try {
       if (!this.#interactive && this.#failure === undefined) isHeard = await this.#reportOutcome()
@@ -149,8 +153,10 @@ class Chat {
       for (const group of this.#lyre.ownGroups()) this.#lyre.leave(group)
       await this.#lyre.stop()
     }
+
     await this.#shown
     this.#conversation.close()
+
     if (this.#failure !== undefined) throw this.#failure
     const hasFailed = !this.#interactive && this.#conversation.hasFailed
     return terminal.broken || !isHeard || hasFailed ? 1 : 0
@@ -182,6 +188,7 @@ class Chat {
       },
       { interactive: this.#interactive, history: this.#history?.lines ?? [] },
     )
+
     this.#terminal = terminal
     conversation.show(terminal)
     return terminal

@@ -149,6 +149,7 @@ export function completeLine(before: string, vocabulary: Vocabulary): Completion
   if (/^\/\S*$/.test(before)) {
     return among(before, 0, { words: NAMES.map((name) => `/${name}`), suffix: ' ' })
   }
+
   const command = before.startsWith('//') ? undefined : parseCommand(before)
   const start = /^\S+\s+/.exec(before)?.[0].length ?? 0
   const [name] = command?.names.length === 1 ? command.names : []
@@ -156,6 +157,7 @@ export function completeLine(before: string, vocabulary: Vocabulary): Completion
     const words = name === 'join' ? [...new Set([...ownGroups, ...groups])] : ownGroups
     return among(before, start, { words, suffix: '' })
   }
+
   if (name === 'whisper' || name === 'query' || name === 'ignore') {
     const handles = addressees.map(({ handle }) => handle)
     const named = among(before, start, { words: handles, suffix: ' ' })
@@ -164,6 +166,7 @@ export function completeLine(before: string, vocabulary: Vocabulary): Completion
     const identified = among(before, start, { words: uuids, suffix: ' ' })
     if (identified.candidates.length > 0) return identified
   }
+
   const wordStart = /(?<!\S)\S+$/.exec(before)?.index
   if (wordStart === undefined) return { start: before.length, candidates: [], suffix: '' }
   const words = addressees.map(({ handle }) => handle)

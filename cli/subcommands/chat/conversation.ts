@@ -107,10 +107,12 @@ export class Conversation {
     this.#options = options
     this.#lyre = lyre
     this.#formatter = this.#createFormatter(lyre)
+
     const notice = (line: string): void => this.notice(line)
     const refuse = (line: string): void => this.#refuse(line)
     const isIgnored = (peer: Peer): boolean => this.#presence.isIgnored(peer)
     const nameOf = (peer: Peer): string => this.#formatter.nameOf(peer)
+
     this.sent = new SentFiles(lyre, {
       notice,
       refuse,
@@ -119,11 +121,13 @@ export class Conversation {
     })
     const { interactive } = options
     this.#received = new ReceivedFiles(lyre, { notice, refuse, nameOf, isIgnored, interactive })
+
     this.#whispers = new Whispers({
       context: () => this.#context,
       deliveries: this.deliveries,
       echo: (text, room) => this.#echo(text, room),
     })
+
     this.#status = new ChatStatus(lyre, {
       topic: (room, topic, from) => {
         if (from === undefined || !isIgnored(from)) this.#announce(describeTopic(room, topic), room)
@@ -133,6 +137,7 @@ export class Conversation {
         this.#announce(`${nameOf(peer)} is ${describeAway(reason)}`)
       },
     })
+
     if (options.transcript !== undefined) this.#openTranscript(options.transcript)
   }
 
@@ -229,6 +234,7 @@ export class Conversation {
         : given
     // Live values are not shown. The chat only uses them to offer files.
     if (event.type === 'value') return
+
     const now = Date.now()
     const { json, bell } = this.#options
     const message = event.type === 'shout' || event.type === 'whisper'
@@ -237,12 +243,14 @@ export class Conversation {
       this.notice(sanitize(event.text))
       return
     }
+
     this.#presence.handleEvent(event, now)
     this.pollPresence(now)
     const room = event.type === 'whisper' ? this.#whispers.handleWhisper(event.peer) : undefined
     if (event.type === 'overrun') this.#hasFailed = true
     if (event.type === 'stop') this.#reportDepartures(Number.POSITIVE_INFINITY)
     if (json) this.#write(eventToJson(event, now))
+
     const text = this.#describe(event, now)
     if (text === undefined || !this.#isAnnounced(event)) return
     const named = message && this.#formatter.isNamed(event.content)
@@ -409,6 +417,7 @@ export class Conversation {
     const printAll = (lines: readonly string[]) => {
       for (const line of lines) this.notice(line)
     }
+
     const acts: Readonly<Record<CommandName, () => void>> = {
       join: () => this.#join(this.#roomCalled(rest)),
       leave: () => this.#leave(rest),
@@ -438,6 +447,7 @@ export class Conversation {
       help: () => (this.#options.json ? this.notice(HELP) : this.#display?.print(HELP)),
       quit: () => this.#options.quit(),
     }
+
     acts[name]()
   }
 
@@ -519,6 +529,7 @@ export class Conversation {
       this.notice(room === '' ? NO_GROUP : `you are not in ${label}`)
       return
     }
+
     this.#rooms.remove(room)
     this.#received.leave(room)
     if (isPrivateRoom(room)) this.sent.withdrawFrom(this.#whispers.close(room))
@@ -528,6 +539,7 @@ export class Conversation {
       this.#earlier?.leave(room)
       this.#status.leave(room)
     }
+
     const { current } = this.#rooms
     if (current !== undefined && current !== before && this.#options.interactive) {
       this.notice(`you leave ${label}`)
@@ -603,16 +615,19 @@ export class Conversation {
         `there are both "${sanitize(rest)}" and "${sanitize(text)}": put the one that you mean in quotes`,
       )
     }
+
     if (peers.length > 0 && !isPath(rest)) {
       const found = findPerson(this.#context, rest, '/send NAME FILE')
       this.#sendTo(found?.peer, found?.text ?? '')
       return
     }
+
     // The name may belong to a member that has come since the last search.
     for (const group of this.#lyre.ownGroups()) void this.unreached.find(this.#lyre, group)
     const unreached = this.unreached.nameIn(rest)
     if (unreached !== undefined && !isPath(rest))
       throw new UsageError(`nothing is sent to ${sanitize(unreached)}: ${FIREWALL_ADVICE}`)
+
     // A file for one person must not reach the room because a folder has their name.
     const paths = splitPaths(rest)
     const doubtful = paths.length > 1 ? paths.find(couldBeName) : undefined
@@ -622,6 +637,7 @@ export class Conversation {
         `${name} could be a person: type ./${name} for the path, or /send NAME FILE for somebody who is here`,
       )
     }
+
     this.#inRoom((room) => {
       if (isPrivateRoom(room)) this.#sendTo(this.#whispers.partnerIn(room), rest)
       else this.sent.toRoom(room, rest)

@@ -37,6 +37,7 @@ export class EarlierLines {
     const { show, former } = options
     this.#lyre = lyre
     this.#show = show
+
     this.#channel = lyre.channel(CHANNEL)
     this.#channel.on('message', ({ peer, content }) => this.#handle(peer, content))
     this.#channel.on('enter', ({ peer }) => {
@@ -44,6 +45,7 @@ export class EarlierLines {
         if (this.#isMember(peer, group)) catchUp?.meet(peer.uuid)
       }
     })
+
     lyre.on('shout', ({ peer, group, content }) => this.#keep(group, peer, beginningOf(content)))
     lyre.on('join', ({ peer, group }) => this.#rooms.get(group)?.catchUp?.meet(peer.uuid))
     lyre.on('leave', ({ peer, group }) => this.#part(peer, group))
@@ -53,6 +55,7 @@ export class EarlierLines {
     lyre.on('stop', () => {
       for (const { catchUp } of this.#rooms.values()) catchUp?.close()
     })
+
     for (const group of lyre.ownGroups()) {
       this.join(group, former === undefined ? undefined : former.#rooms.get(group)?.memory)
     }

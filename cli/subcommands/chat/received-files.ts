@@ -113,6 +113,7 @@ export class ReceivedFiles {
     const { notice, nameOf } = this.#options
     // Open an empty prompt first: a script sends its "yes" even if no offer is found, and that line must not go to the room.
     this.#question = this.#options.interactive ? undefined : { folder: '', found: [] }
+
     const all = await this.#findOffers(from)
     const names = all.map(({ offer }) => offer.name)
     const wanted = splitName(typed, names)
@@ -121,6 +122,7 @@ export class ReceivedFiles {
         `no offer is called ${sanitize(typed)}. /get lists them; for a new folder, add a slash`,
       )
     }
+
     const found = all.filter(({ offer }) =>
       wanted.name === undefined ? !this.#done.has(versionOf(offer)) : offer.name === wanted.name,
     )
@@ -134,9 +136,11 @@ export class ReceivedFiles {
       notice(`${who} new files ${where}; ${hint}`)
       return
     }
+
     const folder = pathOf(wanted.folder)
     for (const one of found) notice(this.#describe(one, folder))
     this.#question = { folder, found }
+
     // Tell the user if the folder is new, because a misspelt file name is interpreted as a folder.
     const isNew = !isPath(wanted.folder)
     const other = wanted.name === undefined ? '/get FOLDER' : `/get ${sanitize(wanted.name)} FOLDER`
@@ -179,6 +183,7 @@ export class ReceivedFiles {
     const { notice } = this.#options
     const lyre = this.#lyre
     const name = sanitize(offer.name)
+
     let progress: FetchProgress | undefined
     let reportedBytes = 0
     const reportProgress = (): void => {
@@ -190,6 +195,7 @@ export class ReceivedFiles {
       cancel = lyre.clock.schedule(PROGRESS_MS, reportProgress)
     }
     let cancel = lyre.clock.schedule(PROGRESS_MS, reportProgress)
+
     const ending = new AbortController()
     const checkSenders = (): void => {
       if (canFinish(lyre, offer, progress?.bytes)) return
@@ -200,6 +206,7 @@ export class ReceivedFiles {
     }
     lyre.on('value', checkSenders).on('problem', checkSenders)
     checkSenders()
+
     try {
       await offer.fetch({
         to: folder,
@@ -213,6 +220,7 @@ export class ReceivedFiles {
       cancel()
       lyre.off('value', checkSenders).off('problem', checkSenders)
     }
+
     if (group === undefined) offer.close()
     else this.#markDone(offer)
     for (const line of describeOmissions(offer.leftOut)) this.#options.refuse(line)

@@ -126,10 +126,12 @@ export class SentFiles {
       )
       return
     }
+
     const path = pathOf(typed)
     const matches = expandWildcards(path)
     const name = offerNameOf(matches)
     const sent: Sent = { to, path, matches, name, ending: new AbortController(), state: 'reading' }
+
     const earlier =
       typeof to === 'string'
         ? [...this.#sent].filter((other) => other.to === to)
@@ -142,6 +144,7 @@ export class SentFiles {
       )
       return
     }
+
     this.#sent.add(sent)
     void this.#publish(sent, ({ bytes }) => {
       for (const other of replaced) {
@@ -158,6 +161,7 @@ export class SentFiles {
     sent.ending.abort()
     sent.ending = new AbortController()
     const { signal } = sent.ending
+
     try {
       const share = await publish(this.#lyre, sent.to, sent.matches, {
         name: sent.name,
@@ -166,11 +170,13 @@ export class SentFiles {
       })
       if (signal.aborted) return share.close()
       signal.addEventListener('abort', () => share.close())
+
       sent.id ??= share.id
       if (sent.id !== share.id) {
         this.#remove(sent)
         return refuse(`${sanitize(sent.path)} has changed, and is no longer offered`)
       }
+
       for (const line of describeOmissions(share.omissions)) refuse(line)
       if (sent.state === 'reading') sent.state = 'offered'
       this.#follow(sent, share)
@@ -190,22 +196,27 @@ export class SentFiles {
         if (isDiskFull) return `the disk of ${peer.name} is full: ${share.name} waits`
         return state === 'done' ? `${peer.name} has ${share.name}` : []
       })
+
     // Do not report peers that saved the same file before this offer: they may have deleted it since.
     let reported = describe()
     if (reported.length > 0) sent.state = 'saved'
+
     const check = (): void => {
       if (share.id === undefined) {
         lyre.off('value', check).off('warning', check)
         if (lyre === this.#lyre) this.#withdraw(sent)
         return
       }
+
       const lines = describe()
       for (const line of lines) if (!reported.includes(line)) this.#options.notice(sanitize(line))
       reported = lines
+
       const savers = share.fleet.filter(({ state }) => state === 'done')
       if (savers.length > 0) sent.state = 'saved'
       if (savers.some(({ peer }) => isFor(sent, peer.uuid))) this.#remove(sent)
     }
+
     lyre.on('value', check).on('warning', check)
   }
 

@@ -48,22 +48,26 @@ function play(lyre: Lyre, leave: () => void): void {
   let asked = false
   const people = () => lyre.peersInGroup(DEMO_GROUP).filter((peer) => !isCompanion(peer))
   const together = () => lyre.peersInGroup(DEMO_GROUP).some(isCompanion) && people().length > 0
+
   const ask = () => {
     if (lyre.name !== LEADER || asked || !together()) return
     asked = true
     lyre.shout(DEMO_GROUP, `${SINGER}, we have a guest: will you sing?`)
   }
+
   const sing = () => {
     if (!asked || people().length === 0) return
     asked = false
     lyre.shout(DEMO_GROUP, `gladly, ${LEADER}, if you play`)
   }
+
   lyre.on('join', ({ peer, group }) => {
     if (group !== DEMO_GROUP) return
     if (!isCompanion(peer)) lyre.shout(DEMO_GROUP, `welcome, ${peer.name}!`)
     ask()
     if (lyre.name === SINGER) sing()
   })
+
   lyre.on('shout', ({ peer, group, content }) => {
     const message = text(content)
     if (isCompanion(peer)) {
@@ -72,9 +76,11 @@ function play(lyre: Lyre, leave: () => void): void {
       sing()
       return
     }
+
     lyre.shout(group, replyTo(peer, message))
     if (isGoodbye(message)) leaveSoon(lyre, leave)
   })
+
   lyre.on('whisper', ({ peer, content }) => {
     const message = text(content)
     if (isCompanion(peer)) return

@@ -45,12 +45,14 @@ async function demonstrate(settings: NodeSettings, { signal }: ProcessIo): Promi
   const port = settings.port ?? (await findPort())
   const name = settings.name ?? 'guest'
   const companions = new CompanionProcesses({ address: LOOPBACK, port })
+
   try {
     const json = settings.json === true
     if (json || !isInteractive()) {
       const lyre = createLyre(nodeOptions({ name, interface: [LOOPBACK], port }))
       return await runScript({ lyre, companions, port, signal, json })
     }
+
     const intro = [
       `Two companions join you: ${companions.names}.`,
       'Say something to them. When you say goodbye, they leave.',

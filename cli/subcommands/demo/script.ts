@@ -36,27 +36,33 @@ export async function runScript({
   const stop = (reason: string) => stopped.abort(new Error(reason))
   signal.addEventListener('abort', () => stop('it was interrupted'))
   companions.watch(stop)
+
   const output = new Output(process.stdout, () => stop('nobody reads the output'))
   const formatter = new EventFormatter(lyre, { depth: colourDepth() })
   const print = (line: string) => json || output.write(`${line}\n`)
   const printJson = (line: JsonLine) => json && output.write(formatLine(line))
   const script = new Script(lyre, { print, signal: stopped.signal })
+
   print(formatter.notice(`three nodes on this machine, beacon port ${port}:`))
   print(formatter.notice(`${lyre.name} (process ${process.pid}), ${companions.names}`))
+
   lyre.join(DEMO_GROUP)
   const shown = show(lyre, (event) => {
     print(formatter.describe(event))
     printJson(eventToJson(event, Date.now()))
     script.handleEvent(event)
   })
+
   await lyre.start()
   const timer = setTimeout(() => stop('it took too long'), CONVERSATION_TIMEOUT_MS)
   const failure = await script.play()
   clearTimeout(timer)
+
   const diagnostics = lyre.diagnostics()
   await companions.end()
   await lyre.stop()
   await shown
+
   const { missing, count } = script
   const passed = failure === undefined && missing.length === 0 && !output.broken
   const why = [failure, companions.errors, ...hintsOf(diagnostics)].filter((line) => line)
@@ -65,6 +71,7 @@ export async function runScript({
     print(formatter.notice(`all ${count} lines of this conversation arrived`))
     return 0
   }
+
   const lines = missing.map((line) => `missing: ${line}`)
   for (const line of [...lines, ...why]) print(formatter.notice(String(line)))
   return 1

@@ -64,16 +64,19 @@ function allow(
     if (patterns.length > 1 && patterns.every((pattern) => existsSync(pattern))) {
       warn('all patterns are names of files here: if you typed *, put quotes around it')
     }
+
     const changing = remove
       ? list.disallow(role, rights, patterns, waiting)
       : list.allow(role, rights, patterns, waiting)
     const rule = [rights.join(', '), patterns.join(', ')].join(' ').trim()
     const done = `The role ${role} ${remove ? 'has no rule any more to' : 'may'} ${rule}.`
     const code = await report(context, changing, { done, reply: 'allow' })
+
     const warning = remove
       ? warningForRemoval(list.list(), role, rights)
       : warningForRole(list.list(), role)
     if (warning !== undefined) warn(warning)
+
     if (!remove || !rights.includes('write')) return code
     return Math.max(code, await reviewAfterChange(context, settings, io))
   })

@@ -74,6 +74,7 @@ Examples:
   lyre revoke pi-1`,
   )
   subcommand.setAction(show)
+
   const init = subcommand
     .command('init')
     .description('begin a list, with this machine as its owner') as Subcommand
@@ -82,6 +83,7 @@ Examples:
     .option('--enforce', 'enforce the list at once, although there is a network key already')
   withDeviceKey(withKeyFile(withJson(init), KEY_FLAG))
   init.setAction(begin)
+
   const set = subcommand
     .command('set')
     .description('give a device roles or names of nodes') as Subcommand
@@ -90,6 +92,7 @@ Examples:
     .option('--rename <name>', 'new name of the device', parseText)
   withList(withDecision(set))
   set.setAction(change)
+
   const invite = subcommand
     .command('invite')
     .description('write a file with which many machines pair') as Subcommand
@@ -102,6 +105,7 @@ Examples:
     )
   withDeviceKey(withKeyFile(withJson(invite), KEY_FLAG))
   invite.setAction(writeInvitation)
+
   declareEnforce(
     subcommand
       .command('enforce')
@@ -212,9 +216,11 @@ function change(settings: SetSettings, io: ProcessIo, word: string): Promise<num
   if (role === undefined && node === undefined && name === undefined) {
     throw new UsageError('say what to change, with --role, --node or --rename')
   }
+
   return visitDevices(settings, io, async (context) => {
     const { list, waiting } = context
     const before = list.device(word)
+
     const edit = (present: readonly string[], given: readonly string[] = []): string[] => {
       const absent = remove && given.find((one) => !present.includes(one))
       if (absent)
@@ -225,15 +231,18 @@ function change(settings: SetSettings, io: ProcessIo, word: string): Promise<num
         ? present.filter((one) => !given.includes(one))
         : [...new Set([...present, ...given])]
     }
+
     const roles = edit(
       before.roles.filter((one) => one !== 'owner'),
       role,
     )
     const nodes = edit(before.nodes, node)
     const done = `${name ?? before.name} has the roles: ${roles.join(', ') || 'none'}; and the names of nodes: ${nodes.join(', ') || 'none'}.`
+
     const changing = list.set(before.id, { name, roles, nodes }, waiting)
     const code = await report(context, changing, { done, reply: 'set' })
     for (const warning of warningsFor(list.list(), { roles, nodes })) context.warn(warning)
+
     if (!remove || role === undefined) return code
     return Math.max(code, await reviewAfterChange(context, settings, io))
   })

@@ -39,6 +39,7 @@ export async function serveInvitation(
     },
     onFailure: ({ message }) => warn(`a machine was not admitted: ${message}`),
   })
+
   if (takenCount >= count && unconfirmed.length === 0) return 0
   const open = unconfirmed.length === 0 ? '' : `, and ${unconfirmed.join(', ')} did not finish`
   printError(

@@ -61,12 +61,14 @@ function recover(settings: RecoverSettings, io: ProcessIo): Promise<number> {
       '--drop and --keep are about the changes of an owner: name it with --without',
     )
   }
+
   return perform(settings, io, async (context) => {
     const { signal, print } = context
     const { name = machineName(), without = [], deviceKey, wait } = settings
     const networkKey = keyFileOf(settings, io)
     const questions = new Questions(io, signal)
     let recovery: Recovery | undefined
+
     try {
       const recoveryKey = await questions.ask('Recovery key: ')
       const node = asVisitor({ ...nodeOptions(settings), name: undefined })
@@ -81,8 +83,10 @@ function recover(settings: RecoverSettings, io: ProcessIo): Promise<number> {
         gatherMs: wait,
         signal,
       })
+
       const drop = await decide(recovery, settings, { ...context, questions })
       if (drop === undefined) return 1
+
       const removed = without.length === 0 ? '' : `, and ${without.join(', ')} is revoked`
       const done = `This machine is an owner now${removed}.`
       const code = await report(context, recovery.commit({ drop, timeoutMs: wait, signal }), {
@@ -91,6 +95,7 @@ function recover(settings: RecoverSettings, io: ProcessIo): Promise<number> {
       })
       for (const line of describeReturns(recovery.changes, drop)) print(line)
       if (without.length === 0) return code
+
       print(
         `Publish your updates again from here: those of a removed owner stay installed, but spread no further.`,
       )
@@ -123,6 +128,7 @@ async function decide(
       `Not reached: ${absent.join(', ')}. Changes of ${without.join(', ')} that only they have become void, also revocations.`,
     )
   }
+
   if (changes.length === 0) return []
   print(
     [
@@ -130,6 +136,7 @@ async function decide(
       ...changes.map(({ id, text }) => `  ${id.slice(0, ID_DIGITS)}  ${text}`),
     ].join('\n'),
   )
+
   const kept = idsOf(changes, keep)
   if (drop !== undefined) return droppedOf(changes, drop, kept)
   if (!questions.isPerson) {
@@ -138,6 +145,7 @@ async function decide(
     )
     return undefined
   }
+
   for (;;) {
     const words = splitList(
       await questions.ask(`Which of these are not yours? Type ${CHOICES}. "except" may follow: `),

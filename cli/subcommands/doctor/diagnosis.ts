@@ -72,6 +72,7 @@ export function examine(examined: Examined): Diagnosis[] {
       : findingsOf({ ...withoutProbes(examined.node, examined), platform })
   // If the port was not available, `doctor` itself turned the beacons off.
   const found = all.filter(({ code }) => code !== 'beacons-off' || !isPortless)
+
   const diagnoses: Diagnosis[] = [
     ...examined.failures.map((failure) => ofFailure(failure, examined)),
     ...found,
@@ -83,6 +84,7 @@ export function examine(examined: Examined): Diagnosis[] {
     ...ofLimits(examined),
     ...ofClocks(examined),
   ]
+
   return worstFirst(diagnoses).map((one) => ({
     ...one,
     remedy: remedyOn(platform, one),
@@ -134,6 +136,7 @@ function ofFailure(failure: StartFailure, { beaconPort, node, facts }: Examined)
       remedy: '',
     }
   }
+
   const seen = portOwner === undefined ? message : `${message}; it belongs to ${portOwner}`
   const problem = { severity: 'problem', seen } as const
   switch (what) {
@@ -144,6 +147,7 @@ function ofFailure(failure: StartFailure, { beaconPort, node, facts }: Examined)
         why: 'without an address, the node cannot find peers',
         remedy: 'run ip address: the network may be down, or the machine got no address',
       }
+
     case 'interfaces':
       return {
         ...problem,
@@ -152,6 +156,7 @@ function ofFailure(failure: StartFailure, { beaconPort, node, facts }: Examined)
         remedy:
           'give an address of this machine (interface, --interface 192.168.1.7), or allow the list: in a systemd unit, add AF_NETLINK to RestrictAddressFamilies',
       }
+
     case 'scan':
       return {
         ...problem,
@@ -159,6 +164,7 @@ function ofFailure(failure: StartFailure, { beaconPort, node, facts }: Examined)
         why: 'a node with --scan does not start on this network',
         remedy: 'leave out --scan (LYRE_SCAN)',
       }
+
     case 'beacon-port':
       return code === 'EACCES' && portOwner === undefined
         ? { ...problem, ...ofDenial(beaconPort, facts.platform) }
@@ -168,6 +174,7 @@ function ofFailure(failure: StartFailure, { beaconPort, node, facts }: Examined)
             why: 'another program uses the port and does not share it, as ZRE nodes do',
             remedy: `end that program (sudo ss -ulpn 'sport = :${beaconPort}' shows it), or give all nodes another port (beaconPort, --port)`,
           }
+
     case 'mailbox-port':
       return {
         ...problem,
@@ -176,6 +183,7 @@ function ofFailure(failure: StartFailure, { beaconPort, node, facts }: Examined)
         remedy:
           'give a range with room for all nodes of this machine (mailboxPort, --mailbox-port 49152-49250)',
       }
+
     case 'gossip-port':
       return {
         ...problem,
@@ -184,6 +192,7 @@ function ofFailure(failure: StartFailure, { beaconPort, node, facts }: Examined)
         remedy:
           'find the program that has the port: sudo ss -tlpn. Mostly it is another hub on this machine',
       }
+
     case 'other':
       return {
         ...problem,
@@ -231,11 +240,13 @@ function ofFirewalls(examined: Examined, found: readonly Finding[]): Diagnosis[]
       code === 'inbound-blocked' ||
       code === 'send-failed',
   )
+
   const families = examined.node?.interface?.chosen.map(({ family }) => family) ?? []
   const firewalls = examined.facts.firewalls.filter(({ kind }) => {
     const family = FAMILIES[kind]
     return family === undefined || families.length === 0 || families.includes(family)
   })
+
   return firewalls.map((firewall): Diagnosis => {
     const { kind, rules } = firewall
     const shown = rules.slice(0, RULES_MAX).join('; ')
@@ -246,6 +257,7 @@ function ofFirewalls(examined: Examined, found: readonly Finding[]): Diagnosis[]
     const out = isTables && isOut ? ` && ${commandOut(kind, examined)}` : ''
     const fixed =
       ports === undefined ? ', and start nodes with --mailbox-port 49152-49160 (mailboxPort)' : ''
+
     return {
       code: 'firewall',
       severity: isBlamed ? 'warning' : 'note',
@@ -299,6 +311,7 @@ function ofSurroundings(
   const severity = isAlone && !isLocal ? 'warning' : 'note'
   const hub =
     'make a node that all can reach a gossip hub (--gossip-bind *:5671), and name it here (--gossip-connect)'
+
   const all: Diagnosis[] = []
   if (facts.wsl !== null) {
     all.push({
@@ -315,6 +328,7 @@ function ofSurroundings(
           : `allow node.exe or UDP ${beaconPort} in the firewall of Windows`,
     })
   }
+
   if (facts.container !== null) {
     all.push({
       code: 'container',
@@ -324,6 +338,7 @@ function ofSurroundings(
       remedy: `use the network of the host (docker run --network host), or ${hub}`,
     })
   }
+
   return all
 }
 
@@ -400,6 +415,7 @@ function ofClocks({ facts: { year }, lateMs, jumpedMs }: Examined): Diagnosis[] 
       remedy: 'set it by the network: timedatectl set-ntp true',
     })
   }
+
   if (Math.abs(jumpedMs) > JUMPED_MS) {
     all.push({
       code: 'clock-jumped',
@@ -409,6 +425,7 @@ function ofClocks({ facts: { year }, lateMs, jumpedMs }: Examined): Diagnosis[] 
       remedy: 'run lyre doctor again later',
     })
   }
+
   if (lateMs > LATE_MS) {
     all.push({
       code: 'machine-busy',
@@ -418,5 +435,6 @@ function ofClocks({ facts: { year }, lateMs, jumpedMs }: Examined): Diagnosis[] 
       remedy: 'find the busy programs: top',
     })
   }
+
   return all
 }

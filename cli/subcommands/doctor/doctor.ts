@@ -81,12 +81,14 @@ export function doctor(
   // Do not use the state folder: another node may have it open, and each use counts as a start.
   const { state, remember: _, ...settings } = given
   const { port: beaconPort = BEACON_PORT, mailboxPort: mailboxPorts, wait } = settings
+
   return visit({ ...settings, options: SHORT_TIMEOUTS }, io, async (visit) => {
     const { lyre, failures } = await open(visit, settings, machine)
     try {
       const facts = gatherFacts(machine)
       const timing = await measureLag(() => (lyre === undefined ? undefined : listen(visit, wait)))
       const node = lyre?.diagnostics()
+
       const ports = { beaconPort, mailboxPorts }
       const sealing = settings.key && sealingCall(settings.key, io)
       const examined: Examined = {
@@ -97,9 +99,11 @@ export function doctor(
         ...ports,
         ...timing,
       }
+
       const findings = examine(examined).map((one) => ({ ...one, seen: hideSecrets(one.seen) }))
       const problems = findings.filter(({ severity }) => severity === 'problem').length
       const healthy = problems === 0
+
       visit.printJson({
         reply: 'doctor',
         healthy,
@@ -124,6 +128,7 @@ async function open(
   const failures: StartFailure[] = []
   let options: LyreOptions | undefined = asVisitor({ ...nodeOptions(settings), ...SHORT_TIMEOUTS })
   let lyre = first
+
   while (options !== undefined) {
     try {
       await lyre.start({ signal })
@@ -134,16 +139,19 @@ async function open(
       const wanted = [settings.interface ?? []].flat()
       const isThere = wanted.length === 0 || wanted.some((name) => hasInterface(machine, name))
       if (error instanceof UsageError && !isThere) throw error
+
       const failure = failureOf(error, options, machine)
       const { port = BEACON_PORT } = settings
       const isTaken =
         failure.what === 'beacon-port' && ['EADDRINUSE', 'EACCES'].includes(failure.code)
       const portOwner = isTaken ? await portOwnerOf(machine, port) : undefined
       failures.push({ ...failure, portOwner })
+
       options = without(options, failure)
       if (options !== undefined) lyre = network.createLyre(options)
     }
   }
+
   return { lyre: undefined, failures }
 }
 
@@ -184,6 +192,7 @@ function without(
       return { ...options, scan: false }
     case 'beacon-port':
       return options.beacon === false ? undefined : { ...options, beacon: false, scan: false }
+
     case 'mailbox-port':
       if (mailboxPort === undefined) return undefined
       return {
@@ -193,12 +202,14 @@ function without(
         advertise: undefined,
         seeds: [rest.seeds ?? [], portOwnerAt ?? []].flat(),
       }
+
     case 'gossip-port':
       return {
         ...rest,
         ...(mailboxPort !== undefined && { mailboxPort }),
         gossipConnect: [rest.gossipConnect ?? [], portOwnerAt ?? []].flat(),
       }
+
     case 'interface':
     case 'interfaces':
     case 'other':

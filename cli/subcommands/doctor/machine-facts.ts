@@ -160,8 +160,10 @@ async function firewallsOf(machine: Machine): Promise<Firewall[]> {
     const state = await run(tool, ['--getglobalstate'])
     return /enabled/i.test(state ?? '') ? [{ kind: 'macOS', rules: [] }] : []
   }
+
   if (platform === 'win32') return windowsFirewallOf(machine)
   if (platform !== 'linux') return []
+
   const [state, ports, tables, tables6, ruleset] = await Promise.all([
     run('firewall-cmd', ['--state']),
     run('firewall-cmd', ['--list-ports']),
@@ -169,6 +171,7 @@ async function firewallsOf(machine: Machine): Promise<Firewall[]> {
     run('ip6tables', ['-S']),
     run('nft', ['list', 'ruleset']),
   ])
+
   const found: Firewall[] = []
   if (/^ENABLED=yes/m.test(read('/etc/ufw/ufw.conf') ?? '')) found.push({ kind: 'ufw', rules: [] })
   if (state?.trim() === 'running') {
@@ -177,11 +180,13 @@ async function firewallsOf(machine: Machine): Promise<Firewall[]> {
   }
   // ufw and firewalld generate iptables or nftables rules, so listing those would add nothing.
   if (found.length > 0) return found
+
   const dropping = (tables ?? '').split('\n').filter(isDropping)
   const dropping6 = (tables6 ?? '').split('\n').filter(isDropping)
   if (dropping.length > 0) found.push({ kind: 'iptables', rules: dropping })
   if (dropping6.length > 0) found.push({ kind: 'ip6tables', rules: dropping6 })
   if (found.length > 0) return found
+
   const rules = droppingRules(ruleset ?? '')
   return rules.length > 0 ? [{ kind: 'nftables', rules }] : []
 }

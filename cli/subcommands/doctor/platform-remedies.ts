@@ -56,6 +56,7 @@ export function remedyOn(
   { code, remedy }: { readonly code: string; readonly remedy: string },
 ): string {
   if (platform === 'linux' || platform === 'android' || !OF_LINUX.test(remedy)) return remedy
+
   const tools = toolsOf(platform)
   const otherPort = 'give all nodes another port (beaconPort, --port)'
   switch (code) {
@@ -71,11 +72,13 @@ export function remedyOn(
       return `find the program that has the port: ${tools.showPortOwner('TCP')}. Mostly it is another hub on this machine`
     case 'own-beacons-missing':
       return 'use 127.0.0.1 too'
+
     case 'send-failed': {
       const permission =
         'System Settings, Privacy & Security, Local Network: allow the terminal or editor; '
       return `${platform === 'darwin' ? permission : ''}check the firewall, the interface (${tools.addresses}) and the routes (${tools.routes})`
     }
+
     case 'clock-low':
       return tools.setClock
     case 'machine-busy':

@@ -85,10 +85,12 @@ async function appendValues(
 ): Promise<number> {
   const { confirm, memory, scan } = settings
   const { wait = confirm ? CONFIRM_MS : scan ? SCAN_WAIT_MS : WAIT_MS } = settings
+
   const act = async (visit: Visit, timeoutMs: number) => {
     const { lyre, signal, printJson, warn, printError } = visit
     const reader = settings.peer && { peer: await findName(visit, settings.peer) }
     const feed = await openFeed(lyre, name, feedOptions(settings))
+
     try {
       const appender = appenderOf(feed, visit, { ...settings, ...reader, wait: timeoutMs })
       let isEmpty = true
@@ -99,9 +101,11 @@ async function appendValues(
       let isWhole = true
       if (word === '-') isWhole = await appendLines(linesOf(io, signal), append, visit)
       else await append(word)
+
       const outcome = await handOver(feed, visit, timeoutMs, memory)
       const isFetched = outcome === true
       printJson({ reply: 'fetched', feed: name, isFetched })
+
       if (outcome instanceof DeliveryError) {
         printError(outcome.message)
         return 1
@@ -117,6 +121,7 @@ async function appendValues(
         printError('the entries are stored in --state, and wait there for the missing right', [])
         return 1
       }
+
       if (!isFetched && !signal.aborted) {
         warn(
           isEmpty
@@ -129,6 +134,7 @@ async function appendValues(
       await feed.close()
     }
   }
+
   let isOffline = false
   const code = await visitWhenFree(settings, io, async (visit) => {
     try {
@@ -142,6 +148,7 @@ async function appendValues(
     return act(visit, wait)
   })
   if (!isOffline) return code
+
   // Store the entries without a network, so that a missing WiFi adapter does not lose a sensor reading.
   return visitFeeds(withoutNetwork(settings), io, async (visit) => {
     await startWhenFree(visit, name, wait)
@@ -168,9 +175,11 @@ function appenderOf(
       warned.add(warning)
       warn(`the value ${warning}`)
     }
+
     const id = await feed.append(value, { to, expiresMs })
     printJson({ reply: 'append', feed: feed.name, id })
     if (!confirm) return
+
     try {
       await feed.delivered(id, { signal, timeoutMs })
     } catch (error) {
@@ -209,6 +218,7 @@ async function appendLines(
 ): Promise<boolean> {
   let isWhole = true
   let lineCount = 0
+
   for await (const lines of chunks) {
     const appending = lines.map(async (line) => {
       try {
@@ -219,6 +229,7 @@ async function appendLines(
       }
       return undefined
     })
+
     const failures = new Map<string, number[]>()
     for (const reason of await Promise.all(appending)) {
       lineCount++
@@ -226,10 +237,12 @@ async function appendLines(
       if (!failures.has(reason)) failures.set(reason, [])
       failures.get(reason)?.push(lineCount)
     }
+
     for (const [reason, [first, ...others]] of failures) {
       printError(`line ${first}${andMore(others.length)}: ${reason}`, [])
       isWhole = false
     }
+
     await output.ready()
   }
   return isWhole
@@ -249,6 +262,7 @@ async function handOver(
   const leaving = new AbortController()
   const signal = AbortSignal.any([visit.signal, leaving.signal])
   const endWatch = isInMemory ? undefined : onQueue(visit, feed.name, () => leaving.abort())
+
   try {
     // Also wait in find() until all nodes have answered the beacon, so that the fastest reader does not end the command early.
     await Promise.all([

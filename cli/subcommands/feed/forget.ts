@@ -77,6 +77,7 @@ async function forgetAt(
 ): Promise<number> {
   await lyre.start({ signal })
   const feed = await openFeed(lyre, name, { memory: state === undefined })
+
   const lists = ({ readers }: FeedStatus) =>
     readers.some(({ name, id, isPresent }) => !isPresent && (name === word || id === word))
   const listers = () => [
@@ -85,15 +86,18 @@ async function forgetAt(
       it.name === name && lists(it) ? sanitize(it.peer.name) : [],
     ),
   ]
+
   const answer = await gather((options) => findFeeds(lyre, options), wait)
   const before = listers()
   await feed.forgetReader(word)
   const lateAt = network.now + CONFIRM_MS
   while (listers().length > 0 && network.now < lateAt) await pause(POLL_MS)
+
   const left = listers()
   const nodes = before.filter((node) => !left.includes(node))
   printJson({ reply: 'forget', feed: name, reader: word, nodes, ...completenessOf(answer) })
   if (nodes.length > 0) print(`${sanitize(word)} is forgotten by ${nodes.join(', ')}`)
+
   if (before.length === 0) {
     printError(
       `no running node lists an absent reader ${sanitize(word)} of the feed ${sanitize(name)}: see lyre feed status, or add the --state of a writer`,

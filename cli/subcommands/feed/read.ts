@@ -87,9 +87,11 @@ function read(settings: ReadSettings, io: ProcessIo, name: string): Promise<numb
   const { idle: idleMs = count === 0 ? 1 : undefined } = settings
   // --count 0 has to stop at the first entry, even one of a revoked device.
   const revoked = count === 0 ? 'show' : settings.revoked
+
   return visitFeeds(settings, io, async ({ lyre, signal, printJson, warn }) => {
     await lyre.start({ signal })
     const feed = await openFeed(lyre, name, feedOptions(settings))
+
     feed.on('gap', ({ writer, count, cause }) => {
       const entries = count === 1 ? '1 entry' : `${count} entries`
       warn(`${entries} of ${sanitize(writer)} will never arrive: ${CAUSES[cause]}`)
@@ -110,6 +112,7 @@ function read(settings: ReadSettings, io: ProcessIo, name: string): Promise<numb
         `the position in --state belongs to ${sanitize(owner)}, so this call only looks; add --name ${sanitize(owner)} to move it`,
       )
     }
+
     const options = {
       from,
       orderWaitMs,
@@ -123,6 +126,7 @@ function read(settings: ReadSettings, io: ProcessIo, name: string): Promise<numb
       await write(io.output, json ? jsonOf(name, entry) : lineOf(entry), signal)
       if (++writtenCount === count) end()
     }
+
     signal.addEventListener('abort', end)
     try {
       if (!signal.aborted) await feed.read(printEntry, { ...options, signal: ending.signal })
@@ -131,6 +135,7 @@ function read(settings: ReadSettings, io: ProcessIo, name: string): Promise<numb
     } finally {
       await feed.close()
     }
+
     if (isRefused(lyre) && lyre.peers().length === 0 && !signal.aborted) return 1
     if (hasWithheld && revoked === undefined) return 1
     return count === 0 && owner !== undefined ? 1 : 0

@@ -59,6 +59,7 @@ function showStatus(
     const { lyre, signal, print, printJson } = visit
     await lyre.start({ signal })
     const answer = await visit.gather((options) => findFeeds(lyre, options), wait)
+
     const found = answer.items
       .filter((feed) => name === undefined || feed.name === name)
       .map((feed) => ({
@@ -70,6 +71,7 @@ function showStatus(
       }))
       .filter(({ peer, readers }) => isChosen(peer, settings) || readers.length > 0)
       .sort((a, b) => compareTexts(a.name, b.name) || comparePeers(a.peer, b.peer))
+
     const feeds = found.map(({ peer, name: feed, ...status }) => ({
       feed,
       uuid: peer.uuid,
@@ -77,6 +79,7 @@ function showStatus(
       ...status,
     }))
     printJson({ reply: 'feeds', feeds, ...completenessOf(answer) })
+
     if (found.length > 0) print(tableOf(HEADS, found.flatMap(rowsOf), { right: [3, 4, 6] }))
     else {
       const what = name === undefined ? 'a feed' : `the feed ${sanitize(name)}`

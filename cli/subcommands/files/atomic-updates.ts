@@ -109,8 +109,10 @@ export class AtomicUpdates {
       this.#fetching.delete(offer)
       fetches.end(offer)
     }
+
     const facts = { state, id, name, from, has: has ?? null, reason: error?.message ?? null }
     printJson({ event: 'update', time: Date.now(), ...facts })
+
     const title = sanitize(name)
     const key = JSON.stringify([name, from])
     if (state === 'full') print('the disk is full: make room, and it goes on')

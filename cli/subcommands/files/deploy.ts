@@ -100,6 +100,7 @@ export function declare(subcommand: Subcommand): void {
       'give up after this time without progress (default 10m)',
       parseTimeoutMs,
     )
+
   withNetwork(withJson(withName(subcommand, USER_NAME))).addHelpText(
     'after',
     `
@@ -175,6 +176,7 @@ function rollOut(source: Source, settings: DeploySettings, io: ProcessIo): Promi
   const { name = defaultName(), back } = settings
   const warnings = folder === undefined || back ? [] : projectWarnings(folder, settings, project)
   const options = { want: [], headers: PUBLISHER_HEADERS }
+
   return visit({ ...settings, name, options }, io, async (visit) => {
     const { lyre, network, signal, print, warn, printError } = visit
     for (const text of warnings) warn(sanitize(text))
@@ -182,6 +184,7 @@ function rollOut(source: Source, settings: DeploySettings, io: ProcessIo): Promi
       'warning',
       ({ code, text }) => code === 'offer-failed' && !report.hasBegun && warn(sanitize(text)),
     )
+
     const report = new RolloutReport(visit, settings.withoutNode)
     const reading = showReading(visit)
     const stages = {
@@ -191,11 +194,13 @@ function rollOut(source: Source, settings: DeploySettings, io: ProcessIo): Promi
       waitMs: settings.wait,
       onRollout: report.update.bind(report),
     }
+
     const cancel = network.schedule(SILENCE_MS, () => {
       if (report.hasMachines || project) return
       print(`looking for the machines of ${sanitize(group)}. Ctrl-C ends this`)
       if (report.hasBegun) print('if they know the application by another name, add --as NAME')
     })
+
     try {
       await lyre.start({ signal })
       const expect = project ? await prepareDeploy(visit, project, settings, io) : settings.expect
@@ -219,6 +224,7 @@ function rollOut(source: Source, settings: DeploySettings, io: ProcessIo): Promi
         .filter((machine) => !rollout.machines.some(({ peer }) => peer.name === machine))
       if (project && missing.length > 0)
         throw new RolloutError(describeAbsent(project, missing), { ...rollout, missing })
+
       report.end(rollout, true)
       if (expect === undefined) report.warnOfAbsent(rollout)
       return 0

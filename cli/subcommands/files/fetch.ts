@@ -51,6 +51,7 @@ export function declare(subcommand: Subcommand): void {
     ])
     .option('--to <folder>', 'write them into this folder', parsePath)
     .option('--list', 'only show what is offered')
+
   withPeer(subcommand, 'only what the peer with this name or uuid offers', {
     alias: '--from <peer>',
   })
@@ -79,6 +80,7 @@ export function declare(subcommand: Subcommand): void {
     .option('--installation <folder>', 'be the updater that lyre install has set up', parsePath)
     .option('--max <size>', 'refuse larger offers (default 16G)', parseSize)
   withWait(subcommand, 'how long to look for an offer', { ms: WAIT_MS })
+
   withNetwork(withJson(withName(subcommand, USER_NAME))).addHelpText(
     'after',
     `
@@ -153,18 +155,22 @@ function fetch(
   const { group: [group] = [], to, list, name = defaultName() } = settings
   if (group === undefined) throw new UsageError('name the group that has the files: --group GROUP')
   if (to === undefined && !list) throw new UsageError('name the folder for the files: --to FOLDER')
+
   const hasTrial = (installed ?? settings.then ?? settings.check) !== undefined
   const isAtomic = !list && (settings.atomic || hasTrial)
   if (settings.packages && !isAtomic) {
     throw new UsageError('--packages is for updates: add --atomic, or --then COMMAND')
   }
+
   return visit({ ...settings, name, options: { want: [] } }, io, async (visit) => {
     const { lyre, network, signal, print, warn, pause } = visit
     printWarnings(visit)
+
     const from = settings.peer && (await findName(visit, settings.peer))
     const accept = (offer: Pick<Offer, 'name' | 'from'>) =>
       (names.length === 0 || names.includes(offer.name)) &&
       (from === undefined || from === offer.from)
+
     const found: Offer[] = []
     const fetches = new Fetches(visit, settings, to ?? '')
     const { variables } = io
@@ -182,6 +188,7 @@ function fetch(
       : undefined
     if (installed && atomic) servePrograms(lyre, localProgramsOf(installed, atomic))
     const work = atomic ?? fetches
+
     offers(lyre, group, (offer) => {
       if (!accept(offer)) return
       // Do not collect offers with --watch, because each would keep its manifest in memory until the command ends.
@@ -189,27 +196,32 @@ function fetch(
       if (list !== true && atomic === undefined) fetches.add(offer)
       else if (list && settings.watch) show(visit, offer)
     })
+
     try {
       await lyre.start({ signal })
       if (installed && atomic) monitorPrograms(lyre, installed, print, atomic)
       else if (settings.monitor !== undefined)
         monitor(lyre, settings.monitor, childVariablesOf(variables, settings.state))
+
       if (settings.watch) {
         print(`waiting for files for ${sanitize(group)}. Ctrl-C ends this`)
         await new Promise((resolve) => signal.addEventListener('abort', resolve))
         await work.done()
         return 0
       }
+
       const lateAt = network.now + settings.wait
       let synced = await lyre.synced({ group, signal, timeoutMs: settings.wait })
       const isFinal = found.length > 0 && network.now < lateAt
       while (found.length === 0 && network.now < lateAt) await pause(POLL_MS)
       // --wait limits only the search for the first offer.
       if (found.length > 0 && !isFinal) synced = await lyre.synced({ group, signal })
+
       const members = synced.missing.filter((peer) => from === undefined || peer.name === from)
       const missing = await publishersAmong(visit, members)
       const isDoubtful = missing.length > 0 || (found.length > 0 && synced.missing.length === 0)
       if (!synced.isComplete && isDoubtful) warn(describeMissing({ isComplete: false, missing }))
+
       // Wait for the work even if no offer was found, because an interrupted trial is repeated even without a peer.
       if (found.length === 0) await work.done()
       signal.throwIfAborted()
@@ -217,6 +229,7 @@ function fetch(
         explainNoOffer(visit, settings, { group, names, from })
         return 1
       }
+
       if (list) for (const offer of sortedOffers(found)) show(visit, offer)
       const isComplete = await work.done()
       signal.throwIfAborted()

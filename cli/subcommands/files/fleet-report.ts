@@ -66,6 +66,7 @@ export class FleetReport {
   #checkVersion(): void {
     const { id, group, files, bytes, rival, name, omissions } = this.#share
     const { lyre, print, printJson, printError } = this.#visit
+
     if (id !== this.#id) {
       this.#progress.clear()
       const size = `${pluralize(files, 'file')}, ${formatSize(bytes)}`
@@ -79,6 +80,7 @@ export class FleetReport {
       this.#id = id
       this.#reported.clear()
     }
+
     // Do not report a rival with our own stable id (a clone), because one of the two nodes soon switches to another series.
     const isClone = lyre.stableId !== undefined && rival?.headers['X-LYRE-ID'] === lyre.stableId
     if (rival !== undefined && rival.uuid !== this.#rival && !isClone) {
@@ -100,12 +102,14 @@ export class FleetReport {
       holder: state === 'behind' || state === 'failed' ? undefined : stage,
     }
     if (reported?.member === now.member) return now
+
     this.#progress.clear()
     const time = Date.now()
     if (now.holder !== undefined && now.holder !== reported?.holder) {
       printJson({ event: 'holder', time, name: peer.name, uuid: peer.uuid, progress, isDiskFull })
     }
     printJson({ event: 'member', time, id: this.#id, ...jsonOf(member) })
+
     const name = sanitize(peer.name)
     if (failure !== undefined) {
       const kept = version === undefined ? '' : `, and has version ${shortOf(version)}`
@@ -118,6 +122,7 @@ export class FleetReport {
       const all = this.#share.omissions.length === 0 ? 'everything' : 'all that was offered'
       print(`${name} has ${lacks.length === 0 ? all : 'all that its earlier Lyre can get'}`)
     }
+
     return now
   }
 }

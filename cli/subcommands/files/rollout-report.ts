@@ -52,6 +52,7 @@ export class RolloutReport {
     const { print, printJson } = this.#visit
     const { id, name, files, bytes, data, stage, machines } = rollout
     this.#progress.clear()
+
     if (this.#last === undefined) {
       this.#peersBefore = this.#visit.lyre.peers()
       print(
@@ -60,6 +61,7 @@ export class RolloutReport {
       if (data.length > 0) print(`data that all versions share: ${sanitize(data.join(', '))}`)
       printJson({ event: 'deploy', time: Date.now(), id, name, files, bytes, data })
     }
+
     this.#reported = new Map(
       machines.map((machine) => [machine.peer.uuid, this.#report(machine, rollout)]),
     )
@@ -68,6 +70,7 @@ export class RolloutReport {
       if (stage === 'open') this.#printOpening(rollout)
     }
     this.#last = rollout
+
     const busy = machines.filter(({ isHere, state }) => isHere && state === 'fetching')
     const sent = busy.reduce((sum, { progress }) => sum + progress * bytes, 0)
     if (busy.length === 0) this.#progress.restart()
@@ -84,6 +87,7 @@ export class RolloutReport {
       state: stateOf(machine),
     }))
     if (rows.length + missing.length > 0) print(tableOfMachines(rows, missing))
+
     const unchecked = machines.filter(
       ({ state, isStaged, hasCheck }) => state === 'done' && isStaged && !hasCheck,
     )
@@ -92,6 +96,7 @@ export class RolloutReport {
         `the version had no probation on ${namesOf(unchecked)}: add --check COMMAND to lyre fetch there`,
       )
     }
+
     if (!this.#isWithoutNode) this.#warnOfVanished(machines)
     this.#warnOfLoops(machines)
     this.#warnOfDownBefore(machines)
@@ -99,6 +104,7 @@ export class RolloutReport {
       warn(`on ${listOf(names)}, ${sanitize(text)} there`)
       printJson({ event: 'warning', time: Date.now(), code: 'disk-volatile', text, names })
     }
+
     printJson({
       event: 'rollout',
       time: Date.now(),
@@ -191,6 +197,7 @@ export class RolloutReport {
     const former = this.#reported.get(peer.uuid)
     const now = JSON.stringify([state, isHere, reason, putAside])
     if (now === former) return now
+
     printJson({ event: 'machine', time: Date.now(), id, ...jsonOf(machine) })
     const [name, total] = [sanitize(peer.name), machines.length + missing.length]
     if (former === undefined && !isStaged) {
@@ -198,6 +205,7 @@ export class RolloutReport {
         `${name} runs an earlier Lyre, or fetches without --atomic: it gets the version in the last stage, without probation${data.length > 0 ? ', and does not remember --data' : ''}`,
       )
     }
+
     if (!isHere)
       print(
         `${name} has left${state === 'trying' || state === 'fetching' ? ' in its turn: waiting for it' : ''}`,
@@ -211,12 +219,14 @@ export class RolloutReport {
       print(
         `${name} has passed (${machines.filter((one) => one.state === 'done').length} of ${total})`,
       )
+
     if (isHere && putAside !== undefined && !former?.includes(JSON.stringify(putAside))) {
       const more = putAside.count - putAside.names.length
       print(
         `${name} has put aside ${listOf(putAside.names)}${andMore(more)}: ${sanitize(putAside.reason)}`,
       )
     }
+
     return now
   }
 }

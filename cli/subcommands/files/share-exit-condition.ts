@@ -34,12 +34,14 @@ export function goalStatusOf(fleet: readonly FleetMember[], goal: Goal): GoalSta
   const isDone = ({ state }: FleetMember) => state === 'done'
   const isOver = (member: FleetMember) =>
     isDone(member) || (member.failure !== undefined && (member.failure.isFinal || !isPatient))
+
   const hasNumber = count > 0 || expect.length > 0
   const named = expect.map((name) => membersCalled(name, fleet))
   const isMet = (test: (member: FleetMember) => boolean) =>
     hasNumber &&
     fleet.filter(test).length >= count &&
     named.every((members) => members.length > 0 && members.every(test))
+
   const isBusy = fleet.some(
     ({ state, isHere }) => isHere && (state === 'fetching' || state === 'trying'),
   )
@@ -47,6 +49,7 @@ export function goalStatusOf(fleet: readonly FleetMember[], goal: Goal): GoalSta
   const isWell = isPatient
     ? fleet.every(({ state }) => state !== 'failed')
     : !hasNumber && fleet.length > 0 && fleet.every(isDone)
+
   return {
     isReached,
     isSuccess: isReached || isWell,

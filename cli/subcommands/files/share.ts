@@ -87,10 +87,12 @@ function share(
   const { count, expect, wait = expect && WAIT_MS } = settings
   const goal = { count, expect: expect && [...new Set(expect)], wait }
   if (group === undefined) throw new UsageError('name the group that gets the files: --group GROUP')
+
   const paths = patterns.flatMap(expandWildcards)
   const options = { want: [], headers: PUBLISHER_HEADERS }
   return visit({ ...settings, name, options }, io, async (visit) => {
     const { lyre, signal, printError } = visit
+
     let share: Share | undefined
     lyre.on('warning', ({ code, text }) => {
       if (code !== 'offer-failed') return
@@ -99,16 +101,19 @@ function share(
         state === 'failed' && text.startsWith(`${peer.name} has not got `)
       if (settings.json || !share?.fleet.some(isAbout)) printError(sanitize(text), [])
     })
+
     if (lyre.device !== undefined) await syncDeviceList(visit)
     const { onProgress, clear } = showReading(visit)
     share = await publish(lyre, group, paths, { signal, name: as, exclude, onProgress }).finally(
       clear,
     )
     await lyre.start({ signal })
+
     const report = new FleetReport(visit, share)
     const { fleet, isLate } = await follow(visit, { share, report, goal })
     // Warnings are emitted in a later tick of the event loop, and should be printed before the result.
     await new Promise<void>((resolve) => lyre.clock.defer(resolve))
+
     const status = goalStatusOf(fleet, goal)
     const { isSuccess, missing } = status
     report.end(fleet, missing)
@@ -119,6 +124,7 @@ function share(
         fleet.length > 0 ? [] : hintsOfSearch(lyre),
       )
     }
+
     const { leftOut } = share
     if (leftOut.length > 0) {
       printError(`the version lacks ${listOf(leftOut)}: repair that, or exclude it (--exclude)`, [])
@@ -145,12 +151,14 @@ function follow(
 ): Promise<{ fleet: readonly FleetMember[]; isLate: boolean }> {
   return new Promise((resolve) => {
     let cancelTick = () => {}
+
     const end = (isLate: boolean) => {
       cancelTick()
       cancelLate?.()
       lyre.off('value', update).off('warning', update)
       resolve({ fleet: sortedFleet(share), isLate })
     }
+
     const update = () => {
       cancelTick()
       cancelTick = network.schedule(TICK_MS, update)
@@ -159,6 +167,7 @@ function follow(
       const { isReached, isLost } = goalStatusOf(fleet, goal)
       if (isReached || isLost || signal.aborted) end(false)
     }
+
     const { wait } = goal
     const cancelLate = wait === undefined ? undefined : network.schedule(wait, () => end(true))
     signal.addEventListener('abort', () => end(false))

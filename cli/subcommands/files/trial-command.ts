@@ -59,6 +59,7 @@ export async function runTrial(
     LYRE_UPDATE_STEP: flag === '--check' ? 'check' : isReturn ? 'return' : 'trial',
     LYRE_UPDATE_ATTEMPT: String(attempt),
   }
+
   const stdio = ['ignore', STDERR, STDERR] as const
   const child =
     process.platform === 'win32'
@@ -70,11 +71,13 @@ export async function runTrial(
         })
   // Ignore write errors, because the guard is gone if its process group was killed.
   const guard = (child.stdio[3] as Writable | undefined)?.on('error', () => {})
+
   const copy = (child.stdio[4] as Readable | undefined)?.on('error', () => {})
   let output = ''
   copy?.setEncoding('utf8').on('data', (text: string) => {
     output = (output + text).slice(-OUTPUT_LENGTH_MAX)
   })
+
   const end = () => endGroup(child)
   let isLate = false
   const timer = setTimeout(() => {
@@ -82,10 +85,12 @@ export async function runTrial(
     end()
   }, limitMs)
   signal.addEventListener('abort', end)
+
   try {
     const [code, cause] = (await once(child, 'exit')) as [number | null, string | null]
     clearTimeout(timer)
     if (code === 0) return
+
     // The command was killed by a signal. Wait briefly for our own abort, so that a system shutdown does not count as a failed trial.
     if (!isLate && (code === null || code > SIGNALLED))
       await sleep(SHUTDOWN_MS, undefined, { signal })
@@ -93,6 +98,7 @@ export async function runTrial(
       await finished(copy, { writable: false, signal: AbortSignal.timeout(OUTPUT_MS) }).catch(
         () => {},
       )
+
     const failure = isLate
       ? `its ${flag === '--check' ? 'check' : 'trial'} took longer than ${limitMs / 1_000} s`
       : `the command of ${flag} ended with ${code ?? cause}`

@@ -22,6 +22,7 @@ export function draftProjectFile(name: string, build: string | undefined, survey
   const names = Array.from(files.keys(), (program) => quote(program)).join(', ')
   const buildLine = `\n  "build": ${quote(build)}, // runs before lyre dev, sim, install and deploy`
   const excludeLine = survey.exclude ? `\n  "exclude": ${quote(survey.exclude)},` : ''
+
   return `{
   "$schema": "./node_modules/lyre/lyre.schema.json",
   "name": ${quote(name)},${build === undefined ? '' : buildLine}

@@ -52,6 +52,7 @@ export async function readMembership(flags: InstallFlags, io: ProcessIo): Promis
       : looksLikeKey(given)
         ? NetworkKey.parse(given)
         : readNetworkKey(given)
+
   let listed: DeviceListing | undefined
   if (given !== undefined) {
     await visit(networkFlags(flags), io, async ({ lyre, signal }) => {
@@ -64,6 +65,7 @@ export async function readMembership(flags: InstallFlags, io: ProcessIo): Promis
   } else if (!local) {
     throw new UsageError(`updates need a sealed network: first run ${ownCommand()} secure`)
   }
+
   if ((flags.role ?? flags.node) !== undefined && (listed === undefined || local)) {
     throw new UsageError(
       `--${flags.role ? 'role' : 'node'} is for a device that an owner admits over ssh: ${local ? 'leave it out' : `first run ${ownCommand()} devices init`}`,
@@ -88,6 +90,7 @@ export function planAdmission(
   const { key, devices: listed } = membership
   const { network, device: id, offered } = findings.keys
   const keeping = { what: `keep the keys in ${KEYS}` }
+
   if (flags.invitation !== undefined) return planInvitation(flags.invitation, findings)
   if (key === undefined) {
     if (network !== undefined) return keeping
@@ -95,11 +98,13 @@ export function planAdmission(
       `there is no ${NETWORK_KEY}: name the network key with --key, or give an image an --invitation`,
     )
   }
+
   // Search the whole key text, because after a rotation it also contains the former key.
   const isOfOtherNetwork = network !== undefined && !key.format().includes(network)
   if (isOfOtherNetwork && !flags.replace) {
     throw new Error(`${NETWORK_KEY} is the key of another network: --replace replaces it`)
   }
+
   const isCurrent = network === key.publicKey
   if (listed === undefined) {
     if (isCurrent) return keeping
@@ -108,6 +113,7 @@ export function planAdmission(
       perform: (target) => target.saveKey(key.format(), isOfOtherNetwork),
     }
   }
+
   const device = listed.find((one) => one.id === offered) ?? listed.find((one) => one.id === id)
   const { as = device?.name ?? name, role: roles, node: nodes } = flags
   const isSame = (wanted: readonly string[] | undefined, given: readonly string[] = []): boolean =>
@@ -121,6 +127,7 @@ export function planAdmission(
   ) {
     return { ...keeping, name: as }
   }
+
   if (flags.local) {
     throw new Error(
       `this network has a key for each device: give an image an --invitation, or first run lyre pair --join --key ${NETWORK_KEY}`,
@@ -132,6 +139,7 @@ export function planAdmission(
       `another device is called ${as}: choose a name with --as, add --replace if that one has broken, or first run lyre revoke ${as}`,
     )
   }
+
   const given = (roles ?? (replaced ?? device)?.roles)?.join(', ') || 'no role'
   return {
     name: as,
@@ -151,6 +159,7 @@ export function planAdmission(
         signal,
         forMs: 2 * PAIRING_MS,
       })
+
       try {
         await Promise.all([
           pairing.done,

@@ -36,9 +36,11 @@ export async function send(
 ): Promise<void> {
   let pieces: Piece[] = []
   let bytes = 0
+
   for (const entry of entries) {
     if (entry.kind !== 'file' || entry.bytes === 0) pieces.push({ entry })
     if (entry.kind !== 'file') continue
+
     let leftBytes = entry.bytes
     const chunks =
       entry.text === undefined
@@ -49,13 +51,16 @@ export async function send(
       leftBytes -= chunk.length
       bytes += chunk.length
       if (bytes < CALL_BYTES) continue
+
       signal.throwIfAborted()
       await target.receive(pieces)
       pieces = []
       bytes = 0
     }
+
     if (leftBytes !== 0)
       throw new Error(`${entry.path} has changed while it was sent: run this again`)
   }
+
   await target.receive(pieces)
 }

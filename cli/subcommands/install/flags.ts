@@ -105,6 +105,7 @@ export function withInstallFlags(subcommand: Subcommand): void {
       'the name of the machine in the network (default its host name)',
       parseName,
     )
+
   withHealthFlags(subcommand)
   withListFlags(subcommand)
     .option(
@@ -135,6 +136,7 @@ export function withInstallFlags(subcommand: Subcommand): void {
       'how long a machine that has started may take to be ok (default 60s)',
       parseTimeoutMs,
     )
+
   withChoice(subcommand, ['root'], ['withoutRoot'])
   withNetwork(withJson(subcommand))
 }

@@ -27,6 +27,7 @@ export async function checkFleet(
 ): Promise<string[]> {
   lyre.join(group)
   await lyre.start({ signal })
+
   const found = await findOffers(lyre, { signal, timeoutMs })
   const deployed = found.items.find((offer) => offer.group === group && offer.name === app)
   if (deployed !== undefined) {
@@ -40,6 +41,7 @@ export async function checkFleet(
     ]
     throw new Error([`nothing is installed, because ${fact}`, ...advice].join('\n'))
   }
+
   const doubts = found.isComplete
     ? []
     : [`no deploy of ${app} was found in the group ${group}, but ${describeMissing(found)}`]

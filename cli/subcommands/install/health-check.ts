@@ -45,6 +45,7 @@ export async function awaitHealth(
   const watch = lyre.watchStatus()
   const isThere = (peer: Peer): boolean => addresses.includes(addressOf(peer))
   const lacksProgram = (): boolean => programsAt(lyre.peers(), addresses).length < programCount
+
   const check = (): Health => {
     const all = watch.list()
     const own = all.filter(({ peer }) => isThere(peer) && !(isVisitor(peer) && isNameless(peer)))
@@ -55,6 +56,7 @@ export async function awaitHealth(
       own.flatMap(({ peer, problems }) =>
         problems.filter(isChosen).map(({ text, code }) => `${peer.name}: ${text} [${code}]`),
       )
+
     const faults = [
       ...own
         .filter(({ state }) => state === 'pending')
@@ -69,6 +71,7 @@ export async function awaitHealth(
     if (!own.some(({ peer }) => peer.name === name)) {
       faults.push(`this computer does not find ${name} in the network`, ...hintsOfSearch(lyre))
     }
+
     const warnings = describe((problem) => !isFault(problem))
     if (lacksProgram()) faults.push(...causes)
     // Without a cause it is no fault, because a program may start its node only now and then.
@@ -79,6 +82,7 @@ export async function awaitHealth(
     }
     return { faults, warnings }
   }
+
   await lyre.start({ signal })
   const endAt = network.now + waitMs
   await lyre.synced({ signal, timeoutMs: waitMs })

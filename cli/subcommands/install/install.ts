@@ -74,18 +74,22 @@ async function installHosts(
   const hosts = [...new Set(given)]
   const { app, folder } = checkUsage(flags, hosts)
   const data = flags.data?.map((path) => portableDataPath(folder, path))
+
   const membership = flags.remove ? undefined : await readMembership(flags, io)
   const pack = flags.local ? undefined : packLyre(packageOf(io.file))
   const passwords = new Passwords(io)
+
   return perform(flags, io, async ({ print, printJson, warn, printError, signal }) => {
     const names = new Set<string>()
     const rollout: Rollout = { deploys: new Map(), hasPassedProbation: false }
+
     const setUp = async (host: string): Promise<Result> => {
       if (pack) print(sanitize(`${host}: connecting`))
       const askPassword = (attempt: number) => passwords.ask(host, attempt)
       const target: Target = pack
         ? await connect(host, { app, pack, signal, askPassword, variables: io.variables })
         : createInstaller(app, io)
+
       const setup = {
         target,
         app,
@@ -99,6 +103,7 @@ async function installHosts(
       }
       return (membership ? install(setup, membership) : remove(setup)).finally(() => target.close())
     }
+
     const results = new Map<string, Result>()
     let untouched: string[] = []
     try {
@@ -110,6 +115,7 @@ async function installHosts(
           printJson({ event: 'install', time: Date.now(), host, ...result })
         } catch (error) {
           signal.throwIfAborted()
+
           const [why, ...details] = (error as Error).message
             .split('\n')
             .map((line) => sanitize(line))
@@ -122,12 +128,14 @@ async function installHosts(
     } finally {
       passwords.close()
     }
+
     for (const host of untouched) {
       printError(sanitize(`${host}: left as it was, because an earlier machine has failed`), [], {
         host,
         details: [],
       })
     }
+
     const failed = flags.local
       ? []
       : hosts.filter((host) => !results.has(host) && !untouched.includes(host))
@@ -137,6 +145,7 @@ async function installHosts(
       )
     }
     if (failed.length > 0 || results.size === 0) return 1
+
     const [{ state, group = '' }] = [...results.values()] as [Result]
     if (state === 'ok' && !flags.local) {
       const split =
@@ -164,6 +173,7 @@ function checkUsage(
     throw new UsageError(
       'there is no lyre.jsonc: run lyre init, or name the folder of the application: --app FOLDER',
     )
+
   if (hosts.length > 0 === local) {
     throw new UsageError(
       local
@@ -173,6 +183,7 @@ function checkUsage(
   }
   const wrong = hosts.find((host) => !/^[^\s-]\S*$/.test(host))
   if (wrong !== undefined) throw new UsageError(`'${sanitize(wrong)}' is no destination for ssh`)
+
   if (flags.as !== undefined && hosts.length > 1)
     throw new UsageError('--as names one machine: install one at a time')
   if (flags.invitation !== undefined && !local)
@@ -184,12 +195,14 @@ function checkUsage(
       '--data goes with the code: leave out --settings-only, or use lyre deploy --data',
     )
   }
+
   const app = basename(resolve(folder))
   if (!PLAIN_NAME.test(app)) {
     throw new UsageError(
       `the folder of --app gives the services their name, so that has ${PLAIN_NAME_RULE}: rename '${sanitize(app)}'`,
     )
   }
+
   if (
     !flags.remove &&
     !flags.settingsOnly &&

@@ -574,6 +574,7 @@ async function verify(
   const addresses = await target.settle()
   const variables = new Map(settings.variables)
   const programCount = filesWithNode(folder, sentFilesOf(flags, settings)).length
+
   // With --local, use the services' own key, port and interface, so that our node finds them.
   const own = flags.local && {
     key: NETWORK_KEY,
@@ -582,18 +583,21 @@ async function verify(
       interface: variables.get('LYRE_INTERFACE')?.split(',') ?? [],
     }),
   }
+
   await visit({ ...networkFlags(flags), ...own }, io, async (visitor) => {
     const { faults, warnings } = await awaitHealth(
       visitor,
       { name, addresses, programCount, causes: loopbackWarnings(folder, flags, settings) },
       flags.wait ?? WAIT_MS,
     )
+
     const journal = await target.check()
     if (faults.length > 0)
       throw new Error(['it is installed, but not ok', ...faults, journal].join('\n'))
     for (const warning of warnings) warn(warning)
     return 0
   })
+
   io.signal.throwIfAborted()
 }
 

@@ -21,6 +21,7 @@ export function settingsOf(project: Project, machine: ProjectMachine): Settings 
       secrets: program.secrets,
     }),
   )
+
   const variables = [...project.network, ...machine.env]
   return merge({
     name,

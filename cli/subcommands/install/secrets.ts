@@ -44,6 +44,7 @@ export function planSecrets(
   const local = readLocalSecrets(envFile, variables)
   const installed = valuesOf(saved)
   const needed = new Set(machine.programs.flatMap(({ secrets }) => secrets))
+
   const plan: SecretPlan = { secrets: [], steps: [], warnings: [] }
   const missing: string[] = []
   for (const name of needed) {
@@ -64,6 +65,7 @@ export function planSecrets(
       plan.steps.push(`send the secret ${name} from ${own.source}`)
     } else missing.push(name)
   }
+
   if (missing.length > 0) {
     throw new Error(
       `nothing is installed, because there is no value for the secret ${missing.join(', ')}: set it in the environment, or in ${envFile}\nIf its program runs on another machine, you can also install both in one command.`,
@@ -77,11 +79,13 @@ export function planSecrets(
       plan.steps.push(`remove the secret ${name}, which none of its programs names`)
       continue
     }
+
     plan.secrets.push([name, value])
     plan.warnings.push(
       `none of its programs gets the secret ${name}. The value stays there for root, because this computer has no copy: to delete it, give the machine "env": { "${name}": "" }`,
     )
   }
+
   return plan
 }
 

@@ -49,6 +49,7 @@ export async function takePart(
   signal.addEventListener('abort', () => {
     if (output.broken) warn(`the output was closed, so this node leaves the role ${sanitize(role)}`)
   })
+
   const working = work()
   const start = async () => {
     // Let `work` reject invalid options before the node joins the network.
@@ -57,11 +58,13 @@ export async function takePart(
       print(describeLeader(lyre, role, leader))
       printJson({ event: 'leader', time: Date.now(), role, leader: leader ?? null })
     })
+
     await lyre.start({ signal })
     const { uuid, name, endpoint } = lyre
     print(`${sanitize(name)} waits for a leader of ${sanitize(role)}`)
     printJson({ event: 'start', time: Date.now(), uuid, name, endpoint, role })
   }
+
   await Promise.all([working, start()])
 }
 

@@ -22,12 +22,14 @@ export function listLeaders(settings: ListSettings, io: ProcessIo): Promise<numb
   return visit({ ...settings, options: { want: [] } }, io, async (visit) => {
     const { lyre, signal, print, printJson, warn } = visit
     await lyre.start({ signal })
+
     const answer = await visit.gather((options) => findRoles(lyre, options), settings.wait)
     const isShown = (name: string) => isNameChosen(lyre, name, settings)
     const roles = answer.items
       .filter((role) => settings.peer === undefined || namesIn(role).some(isShown))
       .map(sortNames)
       .sort((one, other) => compareTexts(one.role, other.role))
+
     printJson({
       reply: 'roles',
       roles: roles.map((role) => ({ ...role, leader: role.leader ?? null })),
@@ -35,6 +37,7 @@ export function listLeaders(settings: ListSettings, io: ProcessIo): Promise<numb
     })
     if (roles.length === 0) reportEmpty(visit, settings, 'takes part in a role')
     else print(tableOf(HEADS, roles.map(rowOf)))
+
     for (const { role, disagreeing } of roles.filter((role) => role.disagreeing.length > 0)) {
       const names = sanitize(disagreeing.join(', '))
       warn(

@@ -50,10 +50,12 @@ function contend(
 ): Promise<number> {
   const { lease: leaseMs, json } = settings
   const [program = ''] = command
+
   return visit({ ...settings, options: { want: [] } }, io, async (visit) => {
     const { lyre, printJson, warn } = visit
     // Standard output belongs to the command, or to the lines of JSON.
     const report = (line: string) => json || warn(line)
+
     const done = new AbortController()
     const signal = AbortSignal.any([visit.signal, done.signal])
     let result: number | Error | undefined
@@ -70,12 +72,15 @@ function contend(
         state: settings.state,
         term,
       })
+
       printJson({ event: 'run', time: Date.now(), role, term })
       const job = { command, variables, mark: createMarker(), output: json ? 2 : 1 } as const
       const ending = await watchdog.run(job, leadership, lyre.clock)
+
       const code = ending.cause === 'exit' ? ending.code : undefined
       report(describeEnding(sanitize(program), ending))
       printJson({ event: 'end', time: Date.now(), role, term, code })
+
       if (code !== undefined) finish(code)
       if (ending.cause === 'unstarted') finish(new Error(ending.message))
       if (ending.cause === 'survived') {
@@ -83,10 +88,12 @@ function contend(
         finish(new Error(text))
       }
     }
+
     const work = async () => {
       // Loop to contend again, because the command ends before the term does if a lease renewal reaches the watchdog too late.
       while (!signal.aborted) await whileLeader(lyre, role, lead, { voters, leaseMs, signal })
     }
+
     try {
       await Promise.race([watchdog.ready, watchdog.ended])
       await takePart(visit, role, { print: report, work })

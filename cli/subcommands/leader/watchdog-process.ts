@@ -40,6 +40,7 @@ export class WatchdogProcess {
       stdio: [0, 1, 2, 'ipc'],
     })
     this.#process = child
+
     this.ready = new Promise((resolve) => {
       child.on('message', (report: WatchdogReport) => {
         if (report.type === 'ready') resolve()
@@ -49,6 +50,7 @@ export class WatchdogProcess {
         else this.#end(report.ending)
       })
     })
+
     this.ended = new Promise<string>((resolve) => {
       child.on('error', ({ message }) => resolve(message))
       child.on('exit', (code, signal) => resolve(`it ended with ${signal ?? code}`))
@@ -63,6 +65,7 @@ export class WatchdogProcess {
   /** Runs the command for one term. @param clock the node's clock. */
   async run(job: Job, leadership: Leadership, clock: Lyre['clock']): Promise<Ending> {
     const { signal, lease, onRenew } = leadership
+
     const allow = (): Allowance => {
       // Read the clocks in this order, so that a pause between the two readings shortens the allowed time.
       const from = instant()
@@ -70,16 +73,19 @@ export class WatchdogProcess {
       const { endsAt, promisesEndAt } = lease()
       return { from, termMs: endsAt - now, killMs: (endsAt + promisesEndAt) / 2 - now }
     }
+
     if (signal.aborted || !this.#process.connected) return { cause: 'ended' }
     const ending = new Promise<Ending>((resolve) => {
       this.#finish = resolve
     })
     this.#send({ type: 'run', job, allowance: allow() })
+
     const unlisten = onRenew(() => this.#send({ type: 'renew', allowance: allow() }))
     const end = () => this.#send({ type: 'end' })
     signal.addEventListener('abort', end)
     // Enforce the deadline here too, in case the watchdog hangs.
     const pollTimer = setInterval(() => allow().killMs <= 0 && this.#processes?.kill(), POLL_MS)
+
     try {
       return await ending
     } finally {

@@ -34,6 +34,7 @@ export async function watch(_settings: object, { file }: ProcessIo): Promise<num
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
     process.removeAllListeners(name).on(name, () => {})
   }
+
   let run: Run | undefined
   let running: Promise<void> | undefined
   const writes = new Set<Promise<unknown>>()
@@ -53,10 +54,12 @@ export async function watch(_settings: object, { file }: ProcessIo): Promise<num
     else if (request.type === 'renew') run.allowance = request.allowance
     else run.isUnwanted = true
   })
+
   report({ type: 'ready' })
   if (process.connected) await once(process, 'disconnect')
   if (run !== undefined) run.isUnwanted = true
   await running
+
   // With a write pending, kill this process, because exit() would hang on the pool thread that is blocked in the write.
   if (writes.size > 0) process.kill(process.pid, 'SIGKILL')
   return 0
@@ -87,6 +90,7 @@ async function supervise(
 ): Promise<Ending> {
   const [program = '', ...args] = command
   const guard = startGuard(file, mark)
+
   try {
     if (isOver(run, 'termMs')) return { cause: 'ended' }
     const child = spawn(program, args, {
@@ -96,15 +100,19 @@ async function supervise(
     })
     const { pid } = child
     if (pid === undefined) throw (await once(child, 'error'))[0]
+
     guard.watch(pid)
     report({ type: 'started', pid, mark })
     const exited = once(child, 'exit')
+
     const isRunning = () => child.exitCode === null && child.signalCode === null
     const mayRun = () => !run.isUnwanted && !isOver(run, 'termMs')
     while (isRunning() && mayRun()) await sleep(POLL_MS)
     const hasEndedItself = !isRunning() && mayRun()
+
     const pids = await endProcesses(new ProcessTree(pid, mark), run)
     if (pids.length > 0) return { cause: 'survived', pids }
+
     const [code, signal] = (await exited) as [number | null, NodeJS.Signals]
     if (!hasEndedItself) return { cause: 'ended' }
     return { cause: 'exit', code: code ?? SIGNALLED + constants.signals[signal] }

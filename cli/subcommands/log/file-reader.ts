@@ -128,6 +128,7 @@ async function* readFile(
   if (found.isDirectory()) throw new UsageError(`${file} is a folder: read it on its own`)
   // Peek only at regular files, because a pipe can be read only once.
   const beginning = found.isFile() ? beginningOf(path) : ''
+
   let hasLines = false
   const own: Findings = { unreadable: 0 }
   const damaged = (damage: Damage) => {
@@ -136,9 +137,11 @@ async function* readFile(
     if (!damage.isLast) own.unreadable++
     if (damage.reason !== undefined) own.reason ??= damage.reason
   }
+
   const packed = counted(createReadStream(path, { highWaterMark: 262_144 }), reading)
   const unpacker = unpackerOf(file, beginning)
   const input = unpacker === undefined ? packed : unpack(packed, unpacker, file)
+
   let overrunCount = 0
   const parse = (text: string): LogLine | null | undefined => {
     const line = parseLine(text)
@@ -150,6 +153,7 @@ async function* readFile(
     if (event === 'overrun' && typeof count === 'number') overrunCount += count
     return null
   }
+
   try {
     for await (const lines of readEntries(input, { ...FORMAT, parse }, { file, damaged })) {
       yield lines.filter((line) => line !== null)
@@ -157,11 +161,13 @@ async function* readFile(
   } finally {
     if (isLog || hasLines) addFindings(reading, own)
   }
+
   if (overrunCount > 0) {
     reading.failures.push(
       `${file} lacks ${overrunCount} records, which came too fast for lyre log --json; use --save`,
     )
   }
+
   const isForeign = own.damage !== undefined && !hasLines
   const isUnpacked = unpacker !== undefined || beginning.startsWith(GZIP)
   if (isForeign && !isUnpacked && PACKED.test(basename(file))) {

@@ -51,17 +51,20 @@ export async function* readHistory(
   const { signal, bar, printError, warn } = options
   const source = open(path, options.target)
   const sorter = new HistorySorter()
+
   let count = 0
   const advance = (lines: readonly LogLine[], half: 0 | 1) => {
     signal.throwIfAborted()
     count += lines.length
     bar.draw((half + source.share(count)) / 2, [`${count} records`])
   }
+
   try {
     for await (const lines of source.isRepeatable ? source.lines() : []) {
       advance(lines, 0)
       sorter.survey(lines)
     }
+
     count = 0
     for await (const lines of source.lines()) {
       advance(lines, 1)
@@ -70,6 +73,7 @@ export async function* readHistory(
     }
     bar.clear()
     yield sorter.end()
+
     for (const skipped of source.skipped()) warn?.(skipped)
     const failures = source.failures()
     const [only, ...others] = failures
@@ -77,6 +81,7 @@ export async function* readHistory(
       others.length === 0 && !statSync(path, { throwIfNoEntry: false })?.isDirectory()
     if (count === 0 && only !== undefined && isOnlyFile) throw new UsageError(only)
     for (const failure of failures) printError(`records are left out: ${failure}`)
+
     const { count: unreadable, reason } = source.unreadable()
     if (count === 0 && only === undefined) {
       const why = source.isEmpty() ? 'empty: it has no records' : `not a log: ${reason ?? REMEDY}`
@@ -85,6 +90,7 @@ export async function* readHistory(
     const why = reason === undefined ? '' : `, the first because ${reason}`
     if (unreadable > 0)
       printError(`${path} has lines that are not log records: ${unreadable}${why}`)
+
     const damage = source.damage()
     if (damage !== undefined) warn?.(damage)
     if (sorter.misplacedCount > 0) {
@@ -114,6 +120,7 @@ function open(path: string, target: string | undefined): Source {
       close: () => database.close(),
     }
   }
+
   const found = statSync(path, { throwIfNoEntry: false })
   let reading = readingOf(filesOf(path, target))
   return {

@@ -196,6 +196,7 @@ export class LiveDatabase {
   #leaveIfReplaced(): void {
     const opened = this.#opened
     if (opened === undefined) return
+
     const { database, descriptor } = opened
     const [[file, wal], [former, formerWal]] = [this.#statFiles(), this.#files]
     const isSame = file?.ino === former?.ino
@@ -205,11 +206,13 @@ export class LiveDatabase {
       this.#files = [file, wal]
       return
     }
+
     // The latest records are in the write-ahead log, which does not move with the file.
     const isWhole = database.checkpoint('TRUNCATE')
     const { ino, nlink } = fstatSync(descriptor)
     if (isWhole && !isCut && nlink > 0) this.#recent.take()
     const isDamaged = isCut && !database.isSound()
+
     const isGone = findFile(opened.path)?.ino !== ino
     if (isGone) removeSidecars(opened)
     if (isGone && !isWhole && nlink > 0) {

@@ -39,6 +39,7 @@ export class LogFormatter {
     const id = idOf(line.node)
     const name = this.nameOf(line.node)
     const { time } = line
+
     switch (line.event) {
       case 'record': {
         const clock = this.#clockOf(id, line)
@@ -49,6 +50,7 @@ export class LogFormatter {
           ? row
           : `${this.notice(`${sanitize(name)}: ${clock}`, time)}\n${row}`
       }
+
       case 'gap': {
         const { count, level, sequence } = line
         const what = count === 1 ? 'one record is' : `${count} records are`
@@ -57,6 +59,7 @@ export class LogFormatter {
           time,
         )
       }
+
       case 'restart':
         return this.notice(`${sanitize(name)}: it restarted`, time)
     }

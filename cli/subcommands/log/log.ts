@@ -58,6 +58,7 @@ const NAME_LENGTH_MAX = 40
 export function declare(subcommand: Subcommand): void {
   subcommand.usage('[options] | show|stats|import [options] <path>')
   withTopics(withNodes(withName(subcommand), 'info'))
+
   logOption(subcommand, '--save <folder>', 'save all records in files in this folder')
   logOption(
     subcommand,
@@ -72,6 +73,7 @@ export function declare(subcommand: Subcommand): void {
     parseAge,
   )
   logOption(subcommand, '--sqlite <file>', 'save all records in a database; needs Node.js 22.13')
+
   logOption(
     subcommand,
     '--listen <endpoint>',
@@ -79,6 +81,7 @@ export function declare(subcommand: Subcommand): void {
   )
   const hold = 'how long to wait for older records, to show all in order (default 200ms)'
   logOption(subcommand, '--hold <duration>', hold, parseDuration)
+
   withNetwork(withJson(subcommand, 'write lines of JSON, as they are saved')).addHelpText(
     'after',
     `
@@ -95,6 +98,7 @@ Examples:
   lyre log stats logs
   lyre log import logs --sqlite logs.db`,
   )
+
   subcommand.setAction(collect)
   declareReaders(subcommand)
 }
@@ -105,6 +109,7 @@ function declareReaders(log: Subcommand): void {
     log
       .command(`${name} <path>`)
       .description(`${what}; <path> is a folder of logs, a file in it, or a database`) as Subcommand
+
   const lookUp = subcommand('query', 'show saved logs').alias('show')
   withTimes(withTopics(withNodes(lookUp)))
   logOption(lookUp, '--text <text>', 'only records with this in their text or fields, in any case')
@@ -117,12 +122,14 @@ Examples:
   lyre log show logs --event exit --json | jq -r .record.fields.cause`,
   )
   lookUp.setAction(query)
+
   const summarize = subcommand('stats', 'count the records, gaps and lost peers of each node')
   withJson(withTimes(withNodes(summarize))).addHelpText(
     'after',
     '\nExamples:\n  lyre log stats logs\n  lyre log stats logs --since 24h',
   )
   summarize.setAction(stats)
+
   const fill = subcommand('import', 'copy saved logs into a database')
   logOption(fill, '--sqlite <file>', 'the database; it is created if it does not exist')
   withJson(fill).addHelpText('after', '\nExamples:\n  lyre log import logs --sqlite logs.db')
@@ -141,6 +148,7 @@ async function collect(settings: LogSettings, io: ProcessIo): Promise<number> {
     keeps: saves,
     node: { lonelyAfterMs: ALONE_MS, ...nodeOptions(settings) },
   })
+
   let isSaved = false
   const code = await perform(settings, io, async (context) => {
     const { print, printJson } = context
@@ -149,14 +157,17 @@ async function collect(settings: LogSettings, io: ProcessIo): Promise<number> {
     context.signal.addEventListener('abort', () => {
       if (!signal.aborted) context.warn('the output is closed; saving continues')
     })
+
     const stores = new Stores(settings, collector, context)
     const printer = new LinePrinter(context, filterOf(settings))
     const duplicates = new DuplicateDetector()
+
     let batch: LogLine[] = []
     let known: ReturnType<typeof collector.diagnostics> = null
     const count = () => {
       known = collector.diagnostics() ?? known
     }
+
     const flush = () => {
       const lines = batch
       batch = []
@@ -165,6 +176,7 @@ async function collect(settings: LogSettings, io: ProcessIo): Promise<number> {
       // Update the counts while stopping, because a stopped collector has no diagnostics.
       if (signal.aborted) count()
     }
+
     // Records that arrive together are written together.
     const take = (line: LogLine) => {
       if (batch.push(line) === 1) queueMicrotask(flush)
@@ -178,6 +190,7 @@ async function collect(settings: LogSettings, io: ProcessIo): Promise<number> {
       showOwnWarnings(lyre, context)
       for (const path of stores.paths) lyre.reportVolatile(path)
     })
+
     try {
       await collector.start({ signal })
       const { lyre } = collector
@@ -188,12 +201,14 @@ async function collect(settings: LogSettings, io: ProcessIo): Promise<number> {
         if (OWN_WARNINGS.includes(warning.code)) return
         for (const line of warningLines(warning)) print(printer.notice(line))
       })
+
       printJson({ event: 'start', time: Date.now(), uuid, name, headers, endpoints })
       print(printer.notice(`collecting as ${sanitize(name)} at ${endpoints.join(', ')}`))
       const endWait = explainSilence(collector, network, (text) => {
         printJson({ event: 'notice', time: Date.now(), text })
         print(printer.notice(text))
       })
+
       await aborted(signal)
       endWait()
       count()
@@ -204,10 +219,12 @@ async function collect(settings: LogSettings, io: ProcessIo): Promise<number> {
       await collector.stop()
       stores.close()
     }
+
     isSaved = saves && !stores.isIncomplete
     if (isSaved) io.succeeded?.()
     return stores.isIncomplete ? 1 : 0
   })
+
   return isSaved ? 0 : code
 }
 

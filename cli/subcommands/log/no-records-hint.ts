@@ -41,11 +41,13 @@ function describeSilence(collector: Collector): string | undefined {
   const { nodes = [], endpoints = [] } = collector.diagnostics() ?? {}
   const logging = nodes.filter(({ uuid }) => uuid !== lyre?.uuid)
   if (logging.some(({ records }) => records > 0)) return undefined
+
   const peers = lyre?.peers() ?? []
   const collectors = peers.filter(({ headers }) => 'X-ZRELOG' in headers)
   const mute = peers.filter(
     (peer) => !collectors.includes(peer) && !logging.some(({ uuid }) => uuid === peer.uuid),
   )
+
   const sentences = ['no node sends logs yet']
   if (logging.length > 0) {
     sentences.push(
@@ -63,6 +65,7 @@ function describeSilence(collector: Collector): string | undefined {
       `An earlier Lyre serves at most four collectors; other collectors here: ${collectors.length}`,
     )
   }
+
   return sentences.join('. ')
 }
 

@@ -30,6 +30,7 @@ export function query(settings: QuerySettings, io: ProcessIo, path: string): Pro
     const failures = trackFailures(printError)
     const isWanted = filterOf(settings)
     const mismatches = new ClockMismatches(settings)
+
     for await (const lines of readHistory(path, {
       bar,
       printError: failures.printError,
@@ -43,6 +44,7 @@ export function query(settings: QuerySettings, io: ProcessIo, path: string): Pro
           mismatches.add(line)
           continue
         }
+
         if (settings.json) printJson(line)
         else print(formatter.describe(line))
         const ready = output.ready()
@@ -50,6 +52,7 @@ export function query(settings: QuerySettings, io: ProcessIo, path: string): Pro
         signal.throwIfAborted()
       }
     }
+
     mismatches.report(warn)
     return failures.code()
   })

@@ -40,6 +40,7 @@ export class Runs {
     const { uuid } = node
     const { epoch } = line.event === 'record' ? line.record : line
     if (uuid === undefined || epoch === undefined) return undefined
+
     const key = `${uuid} ${epoch}`
     const run = this.#runs.get(key) ?? {
       uuid,
@@ -50,11 +51,14 @@ export class Runs {
       hasBegun: false,
     }
     this.#runs.set(key, run)
+
     run.fromMs = Math.min(run.fromMs, time)
     if (line.event === 'record') run.toMs = Math.max(run.toMs, time)
     if (line.event === 'restart') run.isSavedRestart = true
+
     const stableId = stableIdOf(line) ?? this.#stableIds.get(uuid)
     if (stableId !== undefined) this.#stableIds.set(uuid, stableId)
+
     const nodeRuns = this.#nodeRunsOf(run)
     const { first } = nodeRuns
     const isEarlier = first === undefined || first.isSavedRestart || run.fromMs < first.fromMs

@@ -16,6 +16,7 @@ export function splitStacks(record: LogLineRecord): {
   const add = (lines: readonly string[]) => {
     for (const line of lines) stacks.push(INDENT + sanitize(line, line.length))
   }
+
   const strip = (value: unknown, path: readonly string[]): unknown => {
     const isStackKey = path.at(-1) === 'stack'
     if (typeof value === 'string' && (FRAME.test(value) || (isStackKey && value.includes('\n')))) {
@@ -23,12 +24,14 @@ export function splitStacks(record: LogLineRecord): {
       add(`${owner.join('.')}: ${value.trimEnd()}`.split('\n'))
       return undefined
     }
+
     if (typeof value !== 'object' || value === null) return value
     const entries = Object.entries(value)
       .map(([key, each]) => [key, strip(each, [...path, key])] as const)
       .filter(([, each]) => each !== undefined)
     return Array.isArray(value) ? entries.map(([, each]) => each) : Object.fromEntries(entries)
   }
+
   const [text = '', ...below] = FRAME.test(record.text) ? record.text.split('\n') : [record.text]
   add(below)
   const fields = strip(record.fields ?? {}, []) as LogFields

@@ -43,10 +43,12 @@ export function stats(settings: StatsSettings, io: ProcessIo, path: string): Pro
     const failures = trackFailures(printError)
     const isWanted = filterOf(settings)
     const mismatches = new ClockMismatches(settings)
+
     const nodes = new Map<string, NodeStats>()
     const stableIds = new Recent<string, string>(NODES_MAX)
     let lineCount = 0
     let joinedSize = OPEN_RUNS
+
     for await (const lines of readHistory(path, {
       bar,
       printError: failures.printError,
@@ -62,6 +64,7 @@ export function stats(settings: StatsSettings, io: ProcessIo, path: string): Pro
           mismatches.add(line)
           continue
         }
+
         const known = nodes.get(id) ?? new NodeStats(id)
         known.add(line)
         known.lastLine = ++lineCount
@@ -76,6 +79,7 @@ export function stats(settings: StatsSettings, io: ProcessIo, path: string): Pro
         }
       }
     }
+
     mismatches.report(warn)
     const all = mergeRuns(nodes.values(), stableIds)
     // JSON lists the nodes in the order of their first records, and programs may rely on that.
@@ -301,6 +305,7 @@ function reportOf(nodes: readonly NodeStats[]): string {
     const counts = [peak, error, warning, lost, restarts, flaps].map(String)
     return [labelOf(name) || shortOf(id), id, ...times, String(records), rate.toFixed(1), ...counts]
   })
+
   const details = nodes.flatMap((node) => {
     const { name, id, events, causes, roundTrips, lagMaxMs, offsetMs } = node
     const lines = [`events: ${countsOf(events) || 'none'}`]
@@ -315,6 +320,7 @@ function reportOf(nodes: readonly NodeStats[]): string {
     if (node.records > 0) lines.push(clockOf(offsetMs))
     return [`${labelOf(name) || shortOf(id)}:`, ...lines.map((line) => `  ${line}`)]
   })
+
   return [tableOf(HEADS, rows, { right: RIGHT }), '', ...details].join('\n')
 }
 

@@ -58,6 +58,7 @@ function get(settings: GetSettings, io: ProcessIo, name: string, pattern = '*'):
     const descriptions =
       settings.json || settings.watch ? undefined : watchDescriptions(context.lyre)
     const { map, unruled, ...synced } = await reachMap(context, name, settings.wait)
+
     if (descriptions !== undefined) {
       reportDefaults(context, defaultsInUse(context.lyre, descriptions, map, pattern))
     }
@@ -67,15 +68,18 @@ function get(settings: GetSettings, io: ProcessIo, name: string, pattern = '*'):
         `no rule lets the writers of ${keys} write them, so holders may differ: run lyre map review`,
       )
     }
+
     const stranded = strandedOf(unruled, pattern)
     const printStranded = () =>
       stranded.length > 0 && print(`${STRANDED}\n${tableOfEntries(stranded)}`)
+
     if (settings.watch) {
       printStranded()
       const entries = stranded.map(entryToJson)
       if (entries.length > 0) printJson({ event: 'stranded', time: Date.now(), map: name, entries })
       return watch(context, map, pattern)
     }
+
     const entries = map.entries(pattern)
     const { holders, keys } = map.status()
     printJson({
@@ -86,6 +90,7 @@ function get(settings: GetSettings, io: ProcessIo, name: string, pattern = '*'):
       holders,
       ...completenessOf(synced),
     })
+
     const [first] = entries
     const isKey = !pattern.includes('*')
     if (!isKey && first !== undefined) print(tableOfEntries(entries))
@@ -93,6 +98,7 @@ function get(settings: GetSettings, io: ProcessIo, name: string, pattern = '*'):
       printStranded()
       return 0
     }
+
     if (first === undefined && stranded.length > 0) {
       printError(sanitize(`the entry of ${pattern} is stranded`), ['lyre map review shows it'])
       return 1
@@ -103,6 +109,7 @@ function get(settings: GetSettings, io: ProcessIo, name: string, pattern = '*'):
       else warn(keys === 0 ? `the map ${sanitize(name)} is empty` : text)
       return isKey ? 1 : 0
     }
+
     if (!isKey || settings.json) return 0
     output.write(`${wholeValue(first.value)}\n`)
     if (typeof first.value === 'string' && isJson(first.value)) {

@@ -57,6 +57,7 @@ function restore(
     const { entries, strandedKeys: left } = await readBackup(file, io, signal)
     const reached = await reachMap(context, name, settings.wait)
     const { map } = reached
+
     const present = new Map(map.entries().map((entry) => [entry.key, entry]))
     const writes = entries.filter(({ key, value, expiresInMs }) => {
       const entry = present.get(key)
@@ -65,6 +66,7 @@ function restore(
       const expiresAlike = expiresInMs === undefined ? leftMs === Infinity : leftMs <= expiresInMs
       return !expiresAlike || !isDeepStrictEqual(plainOf(entry?.value), plainOf(value))
     })
+
     if (!(await isAccepted(context, map, writes, settings))) return 1
     await writeAll(map, writes, signal)
     const unchanged = entries.length - writes.length

@@ -139,8 +139,10 @@ async function change(
 ): Promise<number> {
   const { signal, print, warn, printError } = context
   const { expires: expiresMs } = settings
+
   const reached = await reachMap(context, name, settings.wait)
   const { map, unruled } = reached
+
   const [[entry], [stranded]] = [map.entries(key), strandedOf(unruled, key)]
   const previous = entry?.value
   const leftMs = entry?.expiresInMs ?? stranded?.expiresInMs
@@ -150,13 +152,16 @@ async function change(
     ])
     return 1
   }
+
   const writes = [{ key, value, ...(expiresMs !== undefined && { expiresInMs: expiresMs }) }]
   if (!(await isAccepted(context, map, writes, settings))) return 1
   await writeAll(map, writes, signal)
+
   print(sentenceOf({ map: name, key, value }, previous, expiresMs))
   if (stranded !== undefined) print('This replaces a stranded entry.')
   const warning = warningFor(value, (entry ?? stranded)?.value)
   if (warning !== undefined) warn(`${sanitize(key)} ${warning}`)
+
   const values = { value: valueToJson(value), previous: valueToJson(previous) }
   const reply = value === undefined ? 'delete' : 'set'
   return confirm(context, reached, settings, { reply, map: name, key, ...values })

@@ -82,12 +82,14 @@ export async function reachMap(
     isPatient: true,
   })
   if (!isComplete) context.warn(describeMissing({ isComplete, missing }))
+
   const viewed = await viewMap(lyre, name, {
     findMs: poll() ? Math.max(waitMs, SEARCH_MS) : 0,
     signal,
   })
   const { holders, isCaughtUp } = viewed.map.status()
   if (isCaughtUp) return { ...viewed, isComplete, missing }
+
   const others = names().filter((other) => other !== name)
   const advice =
     others.length > 0

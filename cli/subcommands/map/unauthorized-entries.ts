@@ -117,9 +117,11 @@ async function reviewMap(
 ): Promise<boolean> {
   const { lyre, signal, print, printJson, printError } = context
   if (!map.status().isCaughtUp) throw new MapError('no-holder', 'no holder has sent it', [])
+
   const list = devices(lyre).list()
   const isRevoked = ({ signer }: ReviewedEntry) => list.revoked.some(({ id }) => id === signer?.id)
   const name = sanitize(map.name)
+
   const inherited = new Set(found.filter((entry) => isInherited(list, map.name, entry)))
   if (inherited.size > 0) {
     await writeAll(map, [...inherited], signal)
@@ -129,9 +131,11 @@ async function reviewMap(
     )
     printJson({ event: 'inherited', time: Date.now(), map: map.name, keys: keysOf([...inherited]) })
   }
+
   const others = found.filter((entry) => !inherited.has(entry))
   const entries = list.isEnforced || review.looksAhead ? others : others.filter(isRevoked)
   if (entries.length === 0 || review.questions === undefined) return true
+
   printJson({
     event: 'stranded',
     time: Date.now(),
@@ -142,10 +146,12 @@ async function reviewMap(
   print(tableOfEntries(entries))
   const decision = await decide(context, review, map.name, entries)
   const { keepEntries = [], dropEntries = [] } = decision
+
   // Act only on entries that are unchanged since they were shown, because an allowed writer may have changed a key meanwhile.
   const shown = new Map(entries.map((entry) => [entry.key, versionOf(entry)]))
   const all = await map.review({ signal })
   const open = all.filter((entry) => !entry.isAllowed && shown.get(entry.key) === versionOf(entry))
+
   const misspelt = keepEntries.find((choice) => isMisspelt(choice, lyre, map.name, all))
   if (misspelt !== undefined) {
     printError(
@@ -154,6 +160,7 @@ async function reviewMap(
     )
     return false
   }
+
   // Deletions are kept whatever the user decided. They are re-signed, because they would otherwise not reach a holder that was offline.
   const isDecided = (decision.keepEntries ?? decision.dropEntries) !== undefined
   const isKept = ({ key, value }: ReviewedEntry) =>
@@ -162,6 +169,7 @@ async function reviewMap(
     !isKept(entry) && isChosen(dropEntries, map.name, entry.key)
   const [kept, dropped] = [open.filter(isKept), open.filter(isDropped)]
   const left = open.filter((entry) => !isKept(entry) && !isDropped(entry))
+
   if (kept.length + dropped.length > 0) {
     const deletions = dropped.map(({ key }) => ({ key, value: undefined }))
     await writeAll(map, [...kept, ...deletions], signal)
@@ -169,9 +177,11 @@ async function reviewMap(
     const holders = sanitize(listNames(map.status().holders))
     print(`Written again: ${kept.length}. Deleted: ${dropped.length}. Saved on ${holders}.`)
   }
+
   const keys = { kept: keysOf(kept), dropped: keysOf(dropped), left: keysOf(left) }
   printJson({ reply: 'review', map: map.name, ...keys })
   if (left.length === 0) return true
+
   const hasDeletions = left.some(({ value }) => value === undefined)
   printError(
     `the map ${name} still has ${pluralize(left.length, 'such key')}. Holders use them, and do not pass them on`,
@@ -192,18 +202,21 @@ async function decide(
 ): Promise<DecisionSettings> {
   const { keepEntries, dropEntries, questions } = review
   if (keepEntries !== undefined || dropEntries !== undefined || !questions?.isPerson) return review
+
   for (;;) {
     const answer = await questions.ask(
       'Which do you confirm? Type all, none, or keys with commas: ',
     )
     const words = answer === 'none' ? [] : splitList(answer === 'all' ? '*' : answer)
     const choices = words.map((word) => `${map}/${word}`)
+
     const isUnknown = (choice: string) => !entries.some(({ key }) => isChosen([choice], map, key))
     const unknown = choices.findIndex(isUnknown)
     if (unknown >= 0) {
       warn(`"${sanitize(words[unknown] ?? '')}" is none of these keys`)
       continue
     }
+
     const hasOthers = entries.some(
       ({ key, value }) => value !== undefined && !isChosen(choices, map, key),
     )

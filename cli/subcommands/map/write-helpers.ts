@@ -102,6 +102,7 @@ export async function isAccepted(
     const why = 'their Lyre is older, or they have not answered'
     warn(sanitize(`cannot ask whether ${listNames(unknown)} would accept this, because ${why}`))
   }
+
   const [first] = refusals
   if (first === undefined) return true
   const nodes = refusals.map(({ node }) => node)

@@ -118,16 +118,19 @@ export class OutgoingCalls {
       this.#fail(id, new CallError('busy', 'too many calls are open: wait for their replies'))
       return
     }
+
     const controller = new AbortController()
     const { signal } = controller
     const definition = defineService(call.service, { [call.method]: { idempotent } })
     const remote = use(this.#lyre, definition, { peer, timeoutMs, signal })
     const answer = methodOf(remote, call.method)(...args)
+
     const key = id ?? Symbol()
     const bytes = CALL_COST_BYTES + bytesOfData(args)
     this.#open.set(key, controller)
     this.#memory.take(bytes)
     this.#busy.take(1)
+
     void this.#follow(id, answer, signal)
       .catch((error: unknown) => ({ error: errorToJson(error) }))
       .then((last) => {

@@ -36,6 +36,7 @@ export function declare(subcommand: Subcommand): void {
     .argument('[command...]', 'a program to run, and its arguments, after --')
     .option('--want <key>', 'get only the values of this key; room/* is a beginning', listed)
     .option('--want-nothing', 'get no values, except those of --want')
+
   withNetwork(withJson(subcommand, 'accepted and not needed: it always writes JSON')).addHelpText(
     'after',
     `
@@ -77,6 +78,7 @@ Examples:
   my-program | lyre pipe --interface 127.0.0.1 --port 5999 > events
   my-program | lyre pipe --name sensor-7 --header kind=thermometer | my-reader`,
   )
+
   subcommand.hook('preAction', () => checkSeparator(subcommand))
   subcommand.setAction(pipe)
 }

@@ -116,6 +116,7 @@ export class PipeSession {
     if (Object.hasOwn(MAP_COMMANDS, verb)) return this.#maps.run(command)
     if (verb === 'services') this.#unwatch ??= this.#watchServers()
     if (Object.hasOwn(QUERY_COMMANDS, verb)) return this.#queries.run(command)
+
     switch (verb) {
       case 'set':
         return void setWithSchema(this.#lyre, fields)

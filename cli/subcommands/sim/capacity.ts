@@ -83,6 +83,7 @@ export class CapacityRunner {
       hangMs: this.#settings.hang,
       signal: AbortSignal.any([signal, this.#unread.signal]),
     })
+
     const lane = new Lane(pool)
     const search = new CapacitySearch((count) => this.#measure(lane, count))
     try {
@@ -90,6 +91,7 @@ export class CapacityRunner {
       return exitCodeOf('passed', [this.#output], signal)
     } catch (error) {
       if (!(error instanceof NoMeasurement)) throw error
+
       const { ending, message: reason } = error
       const word = ending === 'interrupted' ? 'INTERRUPTED' : WORDS[ending]
       this.#print([`${word}  ${sanitize(reason, TEXT_LENGTH_MAX)}`], { verdict: ending, reason })
@@ -108,11 +110,13 @@ export class CapacityRunner {
     const copies = this.#copies(count)
     const progress = ({ virtualMs, ofMs }: AnyProgress) =>
       this.#progress.show(performance.now() - this.#beganAt, virtualMs / ofMs, [copies])
+
     const settings = { ...scenarioSettingsOf(this.#settings), seed, capacity }
     const outcome = (await lane.play({ settings }, { progress })) as Outcome<ScenarioVerdict>
     if (outcome.type === 'interrupted') throw new NoMeasurement('interrupted', `with ${copies}`)
     if (outcome.type === 'died')
       throw new NoMeasurement('died', `with ${copies}: ${outcome.reason}`)
+
     const { verdict } = outcome
     const { failure } = verdict
     const airtime = verdict.airtime as Airtime
@@ -121,6 +125,7 @@ export class CapacityRunner {
       this.#print([`${copies}: ${describeAirtime(airtime)}`], { ...capacity, airtime })
       return airtime.mean
     }
+
     const text = `${copies}: at ${instant(failure.at)} ${failure.text}`
     // Calls time out on a saturated channel, so a failure there counts as full airtime and not as an error.
     if (count === 1 || airtime.peak < SHARES[1]) throw new NoMeasurement('failed', `with ${text}`)

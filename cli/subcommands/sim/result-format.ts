@@ -42,6 +42,7 @@ export function describeOutcome(
     const at = `${instant(progress?.virtualMs ?? 0)} of ${instant(plan.ms, { withMs: false })}`
     return `INTERRUPTED  at ${at}, after ${formatSeconds(wallMs / 1_000)}\n  no fault was found until then\n  replay  ${replay}`
   }
+
   const { verdict, twin } = outcome
   const lines: string[] = []
   if (endingOf(outcome) === 'nondeterministic') {
@@ -50,10 +51,12 @@ export function describeOutcome(
     lines.push(`  replay  ${replay} --twice`)
     return lines.join('\n')
   }
+
   lines.push(...(verdict.finding === undefined ? [] : findingLines(verdict.finding)))
   if (verdict.verdict === 'failed') {
     lines.push('', 'all options:', ...describePlan(plan).map((line) => `  ${line}`), '')
   } else lines.push(endOf(verdict))
+
   lines.push(`  ${measures(verdict)}`, `  digest  ${verdict.digest}`)
   lines.push(...airLines(verdict))
   if (twin !== undefined) lines.push('  twice   the same')
@@ -103,6 +106,7 @@ export function jsonOf(
   const { seed, nodes, workload, fidelity } = plan
   const ending = endingOf(outcome)
   const head = { verdict: ending, seed, nodes, workload, fidelity }
+
   if (outcome.type === 'died') return { ...head, reason: outcome.reason, replay, plan }
   if (outcome.type === 'interrupted') {
     const { progress, wallMs } = outcome
@@ -112,6 +116,7 @@ export function jsonOf(
     const { events = 0 } = progress ?? {}
     return { ...head, virtualSeconds, wallSeconds, speed, events, replay, plan }
   }
+
   const { verdict, twin } = outcome
   const { plan: _, verdict: __, schedule: ___, findings, finding, invariant, ...figures } = verdict
   const failed = ending === 'failed' || ending === 'nondeterministic'

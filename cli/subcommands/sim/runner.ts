@@ -76,17 +76,21 @@ export class SimRunner {
   constructor(subject: Subject, settings: SimSettings, io: ProcessIo) {
     const { output, errors, signal } = io
     if (settings.listen && !settings.web) throw new UsageError('--listen needs --web')
+
     this.#subject = subject
     this.#io = io
     const { trace, traceZre, log, junit, json = false } = settings
     this.#settings = settings
     this.#json = json
+
     const leave = () => this.#leaving.abort(signal.reason)
     this.#aborted = once(this.#leaving.signal, 'abort')
     if (signal.aborted) leave()
     signal.addEventListener('abort', leave)
+
     this.#errors = errors
     this.#output = new Output(output, leave, errors)
+
     const open = (path: string) => {
       const file = openTrace(path)
       this.#files.push(file)
@@ -97,6 +101,7 @@ export class SimRunner {
     this.#capture?.write(captureHead(CONTENT_BYTES))
     this.#archive = log === undefined ? undefined : openArchive(log, errors)
     if (trace === true) this.#trace = this.#output
+
     this.#progress = new SimProgress(errors, { hasBar: !json && trace !== true })
     this.#junit = junit === undefined ? undefined : new JunitFile(junit, subject.title)
   }
@@ -132,6 +137,7 @@ export class SimRunner {
     const subject = this.#subject
     const totals = new Totals(seeds)
     const lanes = Math.min(jobs, totals.of)
+
     await this.#withPool(lanes, totals, (pool) => {
       this.#printText(`seeds ${seeds.first}..${seeds.last}, ${subject.title}`)
       return sweep(pool, totals, {
@@ -152,6 +158,7 @@ export class SimRunner {
         },
       })
     })
+
     const isInterrupted = this.#leaving.signal.aborted
     const end = { subject, isInterrupted, wallSeconds: this.#wallMs / 1_000 }
     this.#printText(coloured(describeTotals(totals, end)))
@@ -172,6 +179,7 @@ export class SimRunner {
   ): Promise<Result> {
     const { scenario, project } = this.#subject
     const { signal } = this.#leaving
+
     let pool: WorkerPool | undefined
     try {
       pool = new WorkerPool({
@@ -226,6 +234,7 @@ export class SimRunner {
       return output.ready()
     }
     const linesOf = (text: string) => text.trimEnd().split('\n')
+
     const [trace, capture, archive, page] = [this.#trace, this.#capture, this.#archive, this.#page]
     return {
       progress: (progress) => this.#showRun(progress),

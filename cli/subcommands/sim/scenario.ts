@@ -92,10 +92,12 @@ export class ScenarioSubject implements Subject {
     const head = { verdict: endingOf(outcome), seed, ...this.json }
     const { text, ...repeat } = story ?? {}
     const tail = { ...repeat, ...(text !== undefined && { story: text }) }
+
     if (outcome.type === 'died') return { ...head, reason: outcome.reason, ...tail }
     if (outcome.type === 'interrupted') {
       return { ...head, virtualSeconds: (outcome.progress?.virtualMs ?? 0) / 1_000 }
     }
+
     const { verdict, twin, shrunk, difference } = outcome
     const { nodes, virtualSeconds, steps, digest, sometimes, warnings, failure, airtime } = verdict
     return {

@@ -238,6 +238,7 @@ export function runOfSeed(settings: SimSettings, seed: number): PlannedRun {
     ...(log !== undefined && { log }),
     ...(wifi !== undefined && { wifi }),
   })
+
   const planned = plan.wifi ?? wifi
   // Spell out all defaults, so that a later version repeats the same run.
   const options: RunOptions = {
@@ -251,6 +252,7 @@ export function runOfSeed(settings: SimSettings, seed: number): PlannedRun {
     ...(log !== undefined && { log }),
     ...(planned !== undefined && { wifi: planned }),
   }
+
   const words = [
     ...['--seed', plan.seed, '--nodes', plan.nodes, '--workload', plan.workload],
     ...['--faults', faults, '--fidelity', plan.fidelity, '--minutes', plan.ms / MINUTE_MS],

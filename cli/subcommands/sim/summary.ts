@@ -59,11 +59,13 @@ export function describeTotals(
         : '  the time of --budget was over before the rest',
     )
   }
+
   const bad = (['failed', 'nondeterministic', 'died'] as const).flatMap((one) =>
     totals.seedsOf(one),
   )
   if (isScenario) lines.push(...checkLines(totals))
   else if (bad.length > 0) lines.push(`  seeds   ${sorted(bad).join(' ')}`)
+
   const time = `${instant(virtualMs, { withMs: false })} of virtual time in ${formatSeconds(wallSeconds)}`
   const speed = `${speedOf(virtualMs / 1_000 / wallSeconds)} real time`
   lines.push(
@@ -71,6 +73,7 @@ export function describeTotals(
     `  ${twice} of them ran twice, to compare the runs`,
     `  digest  ${digest}`,
   )
+
   for (const [seed, progress] of [...totals.running].slice(0, SHOWN_MAX)) {
     lines.push(`  seed ${seed} was at ${instant(progress?.virtualMs ?? 0)}`)
   }

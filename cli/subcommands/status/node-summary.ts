@@ -57,6 +57,7 @@ export function surveyOf(
   const nodesHere = all.map(({ peer }) => peer).filter((peer) => !isTab(peer))
   const programs = nodesHere.filter((peer) => peer.state === 'entered' && !isVisitor(peer))
   const here = new Set(programs.map(({ name }) => name))
+
   // All peers report the same crash, so show it once, in the row of the crashed node.
   const isAboutOther = ({ code, subject }: Problem) =>
     code === 'peer-restarting' || (code === 'peer-missing' && !here.has(subject))
@@ -64,6 +65,7 @@ export function surveyOf(
     isAboutOther,
   )
   const crashes = [...new Map(reported.map((one) => [`${one.code} ${one.subject}`, one])).values()]
+
   const isLoopHere = ({ code, subject }: Problem) =>
     code === 'peer-restarting' && nodesHere.some(({ name }) => name === subject)
   const reports = withoutBlocked(
@@ -72,6 +74,7 @@ export function surveyOf(
   )
   const loopsOf = (peer: Peer) =>
     crashes.filter((crash) => isLoopHere(crash) && crash.subject === peer.name && !isTab(peer))
+
   const answersTo = listing?.isEnforced ? isProvablyCalled : matchesPeer
   const unseen = expected.filter((word) => !nodesHere.some((peer) => answersTo(peer, word)))
   const absent = [...new Set([...unseen, ...reports.map(({ subject }) => subject)])].map(
@@ -83,6 +86,7 @@ export function surveyOf(
       return { name, ...ABSENT, ...(device && { device }), state, problems }
     },
   )
+
   const isMissed = (peer: Peer) =>
     peer.state !== 'entered' && reports.some(({ subject }) => subject === peer.name)
   const present = all
@@ -93,6 +97,7 @@ export function surveyOf(
     }))
     .filter(({ peer, problems }) => !isVisitor(peer) || !isNameless(peer) || problems.length > 0)
     .map(rowOf)
+
   const nodes = [...present, ...absent].sort(
     (one, other) =>
       compareTexts(one.name, other.name) || compareTexts(one.uuid ?? '', other.uuid ?? ''),
@@ -145,6 +150,7 @@ function rowOf({
   const { name, uuid, device } = peer
   const isSilent = peer.state !== 'entered'
   const shown = isSilent ? 'pending' : state === 'known' || problems.length > 0 ? known : state
+
   return {
     name,
     uuid,
@@ -164,12 +170,14 @@ function doubtsOf(
   { isComplete, missing, leftOut = [] }: NodeSearch,
 ): string[] {
   if (all.length + missing.length === 0) return ['no peer has answered']
+
   const doubts = isComplete || missing.length > 0 ? [] : ['the search for nodes did not end']
   const pending = all.filter(({ peer, state }) => state === 'pending' || peer.state !== 'entered')
   const absent = missing.filter(({ uuid }) => !all.some(({ peer }) => peer.uuid === uuid))
   const silent = [...pending.map(({ peer }) => peer), ...absent]
   if (silent.length > 0) doubts.push(`no answer from ${listOf(silent.map(({ name }) => name))}`)
   if (all.length === 0) return doubts
+
   const explained = [...absent, ...leftOut]
   const unmet = lyre
     .diagnostics()
@@ -178,6 +186,7 @@ function doubtsOf(
     .filter(({ unreachable }) => !unreachable?.includes(LOCKED_OUT))
   if (unmet.length > 0)
     doubts.push(`no contact yet with ${listOf(unmet.map(({ endpoint }) => endpoint))}`)
+
   // Also compare peer counts, because member lists are not sent by older versions, and do not apply to nodes behind a gateway.
   const widest = all.reduce((one, other) => (other.peerCount > one.peerCount ? other : one))
   const moreCount = widest.peerCount + 1 - all.length
@@ -186,6 +195,7 @@ function doubtsOf(
       `${widest.peer.name} sees ${pluralize(moreCount, 'more node')}, perhaps on its own machine with interface: '127.0.0.1'`,
     )
   }
+
   return doubts
 }
 

@@ -81,12 +81,14 @@ export function declare(subcommand: Subcommand): void {
     )
     .option('--acknowledge', 'show the table, and then end the reports of lost data in it')
     .option('--watch', 'show the table again after each change, until Ctrl-C')
+
   // Save the typed --wait before withWait() fills in its default.
   subcommand.hook(
     'preAction',
     () => void subcommand.setOptionValue('searchMs', subcommand.getOptionValue('wait')),
   )
   withWait(subcommand, 'how long to wait for missing nodes and answers', { ms: WAIT_MS })
+
   withNetwork(withJson(withName(subcommand))).addHelpText(
     'after',
     `
@@ -113,6 +115,7 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
   const project = settings.dev ? undefined : projectOf(settings, io)
   // Without a key, no machine can be seen, so none is called missing.
   const compared = project && describeMissingKey(project, settings) ? undefined : project
+
   return visit(settings, io, async (visit) => {
     const { lyre, network, pause } = visit
     const { expect = [], optional = [], wait, searchMs: timeoutMs } = settings
@@ -124,6 +127,7 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
     if (optional.length > 0 && listingOf(lyre) === undefined) {
       throw new UsageError('--optional needs a list of devices, and this machine has no device key')
     }
+
     await lyre.start({ signal: visit.signal })
     const endAt = network.now + wait
     const search = () => searchNodes(lyre, { signal: visit.signal, timeoutMs })
@@ -131,6 +135,7 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
     const findInstalled = async () =>
       project ? await findMachines(visit, project, endAt - network.now, timeoutMs) : []
     let installations = await findInstalled()
+
     const takeSurvey = (): ProjectSurvey => {
       const all = withDuplicateServers(lyre, watch.list())
       const survey = surveyOf(lyre, all, expect, optional, synced)
@@ -138,9 +143,11 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
       const rights = describeRights(lyre, project, settings)
       return { ...withMachines(survey, project, installations), rights }
     }
+
     while (!isFinal(takeSurvey()) && network.now < endAt) await pause(POLL_MS)
     await findDuplicateServers(lyre, { signal: visit.signal, timeoutMs: wait })
     let survey = takeSurvey()
+
     const known = survey.devices?.flatMap(({ name, roles }) => [name, ...roles]) ?? []
     for (const word of optional.filter((one) => !known.includes(one)))
       visit.warn(`--optional names ${sanitize(word)}, but no device has that name or role`)
@@ -148,17 +155,20 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
       visit.warn(
         '--expect takes no pattern, because that cannot say who is missing: list the names',
       )
+
     show(visit, survey, compared)
     showDoubts(visit, survey, synced, wait)
     if (settings.acknowledge) {
       if (!(await acknowledge(visit, watch, wait))) return 1
       survey = takeSurvey()
     }
+
     while (settings.watch) {
       await pause(WATCH_MS).catch(() => {})
       if (!synced.isComplete) synced = await search().catch(() => synced)
       installations = await findInstalled().catch(() => installations)
       if (visit.signal.aborted) return 0
+
       const before = survey
       survey = takeSurvey()
       if (fingerprintOf(survey) === fingerprintOf(before)) continue
@@ -167,6 +177,7 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
       showDoubts(visit, survey, synced, wait)
       await visit.output.ready()
     }
+
     return survey.isWell ? 0 : 1
   })
 }
@@ -200,17 +211,20 @@ async function acknowledge(visit: Visit, watch: StatusWatch, waitMs: number): Pr
 function show({ lyre, print, printJson }: Visit, survey: ProjectSurvey, project?: Project): void {
   const { nodes, causes, devices, doubts } = survey
   printJson({ reply: 'status', ...survey })
+
   // Do not split the table by width: the terminal wraps the long texts of its last column.
   const layout = { widthMax: Number.POSITIVE_INFINITY }
   const hasHeard = nodes.some(({ uuid }) => uuid !== null)
   const missing = lyre.peers().length > 0 ? (devices ?? []).filter(isMissing) : []
   const isCutOff = findingsOf(lyre.diagnostics()).some(({ code }) => code === 'only-local-peers')
   const isCertain = hasHeard && !isCutOff && doubts.length === 0
+
   // Fold the missing nodes of an offline device into one row. A single missing node keeps its own row, which has more detail.
   const goneWith = ({ id }: DeviceRow): Row[] =>
     nodes.filter(({ state, device }) => state === 'missing' && device?.id === id)
   const off = missing.filter((row) => goneWith(row).length !== 1)
   const folded = new Set(off.flatMap(goneWith))
+
   // A machine of the project file gets its advice below the table.
   const isInFile = (row: DeviceRow) => project?.machines.some(({ name }) => name === row.name)
   const lines = [
@@ -221,6 +235,7 @@ function show({ lyre, print, printJson }: Visit, survey: ProjectSurvey, project?
   const shown = (cells: readonly string[]) =>
     cells.filter((_, index) => devices !== undefined || HEADS[index] !== 'DEVICE')
   if (lines.length > 0) print(tableOf(shown(HEADS), lines.map(shown), layout))
+
   if (project) for (const line of describeMachines(project, survey)) print(sanitize(line))
   for (const line of survey.rights ?? []) print(sanitize(line))
 }

@@ -60,10 +60,12 @@ export function captured(event: WireEvent, contentBytes: number): Captured {
     return { ...moment, type: 'link', change: event.change, reason: event.reason }
   }
   if (event.type === 'confirmed') return { ...moment, type: 'confirmed', sequence: event.sequence }
+
   const { direction, bytes, message } = event
   const { type: command, sequence } = message
   const frames = 'content' in message ? message.content.map(({ length }) => length) : []
   const head = { ...moment, type: 'message', direction, command, sequence, bytes, frames } as const
+
   switch (message.type) {
     case 'hello': {
       const { name, endpoint, groups, status, headers } = message
@@ -103,6 +105,7 @@ export async function* readCapture(
     const line = parseSavedObject(text, LINE_BYTES_MAX)
     return isCaptured(line) ? line : headOf(file, line)
   }
+
   const batches = readEntries(
     createReadStream(file),
     { lineBytesMax: LINE_BYTES_MAX, beginning: '{"time":', parse },
@@ -114,6 +117,7 @@ export async function* readCapture(
       },
     },
   )
+
   try {
     for await (const batch of batches) {
       isCapture ||= batch.length > 0
@@ -123,6 +127,7 @@ export async function* readCapture(
     if (!(error instanceof Error && 'code' in error && 'syscall' in error)) throw error
     throw new UsageError(`${file} cannot be read: ${error.message}`)
   }
+
   if (isCapture) return
   const why = isEmpty ? 'it is empty' : 'each message has to be one line of JSON; with jq, use -c'
   throw new UsageError(`${file} is not a capture of lyre trace: ${why}`)

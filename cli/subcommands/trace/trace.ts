@@ -105,6 +105,7 @@ async function trace(settings: TraceSettings, io: ProcessIo): Promise<number> {
   checkChoice(settings)
   const done = new AbortController()
   const { content = CONTENT_BYTES, count: countMax = Number.POSITIVE_INFINITY } = settings
+
   const events: Captured[] = []
   let waitingBytes = 0
   let leftOut = 0
@@ -118,16 +119,20 @@ async function trace(settings: TraceSettings, io: ProcessIo): Promise<number> {
     } else leftOut++
     wake()
   }
+
   const file = settings.save === undefined ? undefined : openCapture(settings.save)
   const signal = AbortSignal.any([io.signal, done.signal])
   const { errors } = io
+
   return visit({ ...settings, options: { wire } }, { ...io, signal }, async (visited) => {
     const { lyre, output, print } = visited
     const saved = file && new Output(file, () => done.abort(1), errors)
     saved?.write(captureHead(content))
+
     const participants = new Participants()
     participants.name(lyre.uuid, lyre.name)
     const diagram = new Diagram(participants)
+
     let count = 0
     const show = async () => {
       for (let line = events.shift(); line && count < countMax; line = events.shift()) {
@@ -144,9 +149,11 @@ async function trace(settings: TraceSettings, io: ProcessIo): Promise<number> {
       if (leftOut > 0) print(`* too many messages: ${leftOut} are not shown`)
       leftOut = 0
     }
+
     if (settings.group === undefined) lyre.on('join', ({ group }) => tryJoin(lyre, group))
     await lyre.start({ signal: visited.signal })
     print(`* tracing as ${sanitize(lyre.name)} at ${lyre.endpoint}`)
+
     const { signal } = visited
     signal.addEventListener('abort', () => wake(), { once: true })
     while (!signal.aborted && count < countMax) {
@@ -157,6 +164,7 @@ async function trace(settings: TraceSettings, io: ProcessIo): Promise<number> {
         wake = resolve
       })
     }
+
     // Stop before the last show(), so that the diagram includes the goodbye messages.
     await lyre.stop()
     await show()
@@ -179,18 +187,21 @@ async function showTrace(
   const output = new Output(stdout, () => {}, errors)
   const participants = new Participants()
   const deliveries = new DeliveryTracker()
+
   let first: Damage | undefined
   let damagedCount = 0
   const damaged = (damage: Damage) => {
     first ??= damage
     damagedCount++
   }
+
   let index = 0
   for await (const line of readCapture(file, damaged)) {
     if (signal.aborted) return Number(signal.reason)
     participants.learn(line)
     deliveries.learn(line, index++)
   }
+
   const diagram = new Diagram(participants)
   index = 0
   for await (const line of readCapture(file)) {
@@ -203,6 +214,7 @@ async function showTrace(
         output.write(`${wrapToTerminal(drawn, stdout)}\n`)
     await output.ready()
   }
+
   if (signal.aborted) return Number(signal.reason)
   if (first !== undefined) errors.write(`lyre: ${describeDamage(first, damagedCount)}\n`)
   return output.broken ? 1 : 0

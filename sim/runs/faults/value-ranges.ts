@@ -44,14 +44,17 @@ export function readValue(
   const refuse = (right: string, wrong = value): never => {
     throw new UsageError(`${name} takes ${right}, not ${wrong}`)
   }
+
   if (limit === 'boolean') return value === undefined || refuse('no value, or 0')
   if (!('min' in limit)) {
     const words = value?.split('+') ?? limit
     const wrong = words.find((word) => !limit.includes(word))
     return wrong === undefined ? words : refuse(`some of ${limit.join('+')}`, wrong)
   }
+
   const { min, max, isWhole, usual = 0 } = limit
   if (value === undefined) return usual
+
   if (key.endsWith('Ms')) {
     const [, digits, unit = 'ms'] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)?$/.exec(value) ?? []
     const exactMs = Number(digits) * (UNITS.get(unit) ?? DAY_MS)
@@ -61,6 +64,7 @@ export function readValue(
       `a duration from ${formatDuration(min)} to ${formatDuration(max)}, or 0, such as ${formatDuration(usual)}`,
     )
   }
+
   const number = value === '' ? Number.NaN : Number(value)
   if (number >= min && number <= max && (!isWhole || Number.isInteger(number))) return number
   const what = key.endsWith('Bytes') ? 'a number of bytes' : isWhole ? 'an integer' : 'a share'

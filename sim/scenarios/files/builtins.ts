@@ -91,6 +91,7 @@ function membersOf(name: string, machine: Machine, parts: BuiltinParts): object 
   switch (name) {
     case 'node:os':
       return systemOf(machine, parts.process)
+
     // `promises` and `WebSocket` need explicit replacements, because they are getters, which refusingMembers() skips.
     case 'node:dns':
       return {
@@ -102,23 +103,27 @@ function membersOf(name: string, machine: Machine, parts: BuiltinParts): object 
       return { ...dnsSettingsOf(machine), lookup: promisedLookupOf(machine) }
     case 'node:http':
       return { WebSocket: refusing(machine, 'WebSocket') }
+
     case 'node:url':
       return {
         fileURLToPath: pathOfUrl,
         pathToFileURL: (path: string) =>
           new URL(urlOf(posix.resolve('/', path) + (/[^/]\/$/.test(path) ? '/' : ''))),
       }
+
     case 'node:util':
       return {
         parseArgs: (config: object) =>
           util.parseArgs({ args: parts.process.argv.slice(2), ...config }),
       }
+
     case 'node:module':
       return {
         createRequire: (from: string | URL) => parts.requireFrom(pathOf(from)),
         enableCompileCache: () => ({ status: COMPILE_CACHE_DISABLED }),
         syncBuiltinESMExports() {},
       }
+
     case 'node:worker_threads':
       return { isMainThread: true, threadId: 0, parentPort: null, workerData: null }
     case 'node:tty':
@@ -141,6 +146,7 @@ function createPath(): object {
 function systemOf({ host, realm }: Machine, { env, platform, arch }: NodeJS.Process): object {
   const times = { user: 0, nice: 0, sys: 0, idle: 0, irq: 0 }
   const homedir = () => readVariable(env, 'HOME') ?? '/home'
+
   return {
     EOL: '\n',
     homedir,

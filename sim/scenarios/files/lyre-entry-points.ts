@@ -74,6 +74,7 @@ function onMachine(real: typeof Main, machine: Machine, parts: EntryParts): Part
     const file = userKeyFile()
     return file === undefined ? undefined : readKeyFile(host, file)
   }
+
   return {
     disk: parts.disk,
     userKeyFile,

@@ -30,7 +30,8 @@ export class MockRecorder {
   read(owner: object, key: string | symbol, value: unknown): void {
     if (Object(value) !== value) return
     // The language calls these itself, as for `instanceof`.
-    if (key === Symbol.hasInstance || key === Symbol.toPrimitive) this.#unreported.add(value as object)
+    if (key === Symbol.hasInstance || key === Symbol.toPrimitive)
+      this.#unreported.add(value as object)
 
     const module = key === 'default' ? this.#modules.get(owner) : undefined
     if (module !== undefined) this.loaded(value as object, module)

@@ -50,6 +50,7 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     this.#machine = machine
     this.#sources = sources
     this.#membrane = new Membrane(machine)
+
     const process = createProcess(machine, sources, {
       getBuiltinModule: (name: string) => (isBuiltin(name) ? this.#require(name, '/') : undefined),
       loadEnvFile: (path = '.env') => {
@@ -57,15 +58,18 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
         Object.assign(process.env, { ...variables, ...process.env })
       },
     })
+
     const { stdout, stderr } = process
     this.process = process
     machine.realm.variables = process.env
     this.#console = Object.assign(new Console({ stdout, stderr, colorMode: false }), { Console })
+
     const fetch = (...args: FetchArguments): Promise<Response> => {
       const { realm } = machine
       machine.checkAlive()
       return realm.handlers.fetch(realm, fetch, args) ?? machine.refuse(...lacksServer(args))
     }
+
     const own = {
       process,
       console: this.#console,

@@ -48,6 +48,7 @@ export function createProcess(machine: Machine, launch: Launch, more: object): N
   const { version, versions, release, features, config, nextTick, hrtime, uptime } = process
   const execPath = '/usr/bin/node'
   let exitCode: unknown
+
   const own = Object.assign(new EventEmitter(), more, {
     version,
     versions,
@@ -99,6 +100,7 @@ export function createProcess(machine: Machine, launch: Launch, more: object): N
     dlopen: () => machine.refuse('loads a native addon', REPLACE),
     [Symbol.toStringTag]: 'process',
   })
+
   Object.defineProperty(own, 'exitCode', {
     get: () => exitCode,
     set(code: unknown) {
@@ -106,6 +108,7 @@ export function createProcess(machine: Machine, launch: Launch, more: object): N
       machine.planExit(Number(code ?? 0))
     },
   })
+
   const isRefused = (key: string) => !(key in own || ABSENT.test(key))
   Object.assign(own, refusingMembers(machine, 'process', process, isRefused))
   return own as unknown as NodeJS.Process

@@ -115,6 +115,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     const { simulation } = this.#shared
     const { name, machine, index, node, options } = this.settings
     const last = this.#last
+
     const current = new ProgramProcess(
       {
         name,
@@ -134,12 +135,14 @@ export class FileCopy implements ProgramFileCopy<unknown> {
       },
       this.#shared,
     )
+
     const { projectFiles } = this.#code
     if (last === undefined) {
       current.evaluateOptions(() =>
         projectFiles.install(current.files.raw, filesOf(options, current.context)),
       )
     }
+
     this.#current = current
     this.#last = current
     current.start()

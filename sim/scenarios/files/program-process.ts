@@ -133,6 +133,7 @@ export class ProgramProcess implements Machine {
           this.#readExports = read
         },
       }
+
       // If `start` were called as a method, stack traces would show its name for the top level of the program.
       const { start, isCommonJs } = this.#settings.bundle
       const run = () =>
@@ -228,6 +229,7 @@ export class ProgramProcess implements Machine {
     const { admission } = this.#shared
     const { machine, node, kept } = this.#settings
     const { uuid, port } = this.#first === undefined ? kept : {}
+
     try {
       const key = admission.keyOf(machine, node)
       const options = {
@@ -236,6 +238,7 @@ export class ProgramProcess implements Machine {
         ...(port !== undefined && { mailboxPort: port }),
       }
       this.#checkInterface(options)
+
       const { process } = this.#record
       const record = NodeCreator.of(process).createIn(process, options, uuid)
       const lyre = record.lyre as Lyre

@@ -59,6 +59,7 @@ export function replaceLocalTime(): void {
       date.setTime(zone.fromLocal(set.apply(localOf(zone, date), args) as number)),
     )
   }
+
   replaceMethod('getTimezoneOffset', (zone, date) => (+date - zone.toLocal(+date)) / 60_000)
   for (const [part, texts] of [
     ['', [dateText, timeText]],
@@ -71,8 +72,10 @@ export function replaceLocalTime(): void {
     const real = methodOf(`toLocale${part}String`)
     replaceMethod(`toLocale${part}String`, (_, date, args) => real.apply(date, withZone(args)))
   }
+
   const { parse } = Date
   Date.parse = (text) => virtualZone()?.parse(String(text)) ?? parse(text)
+
   Intl.DateTimeFormat = new Proxy(Intl.DateTimeFormat, {
     apply: (target, self, args) => Reflect.apply(target, self, withZone(args)),
     construct: (target, args, newTarget) => Reflect.construct(target, withZone(args), newTarget),

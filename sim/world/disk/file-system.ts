@@ -37,6 +37,7 @@ export function createFileSystem(process: Process): SimulatedFileSystem {
   const { random } = volume
   const calls = new SimulatedCalls(volume)
   const draw = () => bytesToUuid(random.bytes(16)).slice(0, 12)
+
   const call = (name: keyof FileCalls, ...args: unknown[]): never => {
     try {
       // Fail the calls of a crashed process, because its synchronous code keeps running after the crash.
@@ -46,10 +47,12 @@ export function createFileSystem(process: Process): SimulatedFileSystem {
       throw error instanceof DiskError ? explain(error, name, args) : error
     }
   }
+
   const record: SimulatedFileSystem['record'] = (name, args) => {
     const written = name === 'write' ? (args[1] as Uint8Array) : undefined
     network.history.disk(machine, name, pathsIn(args).join(' '), written, calls.pathOf(args[0]))
   }
+
   const after = ([minUs, maxUs]: readonly [number, number], act: () => void) => {
     if (process.state === 'crashed') return
     network.clock.after(random.between(minUs, maxUs), () =>
@@ -59,10 +62,12 @@ export function createFileSystem(process: Process): SimulatedFileSystem {
       }),
     )
   }
+
   const syncUs = (): [number, number] => {
     const lateUs = Math.round(1_000 * machine.settings.syncMs)
     return [SYNC_US[0] + lateUs, SYNC_US[1] + lateUs]
   }
+
   return {
     call,
     record,

@@ -65,6 +65,7 @@ export interface Found extends Place {
  */
 export function find(root: FolderEntry, path: string, follows: boolean): Found {
   if (path === '') throw new DiskError('ENOENT')
+
   const names = namesOf(path)
   const mustBeFolder = path.endsWith('/')
   let steps: Place[] = []
@@ -72,12 +73,14 @@ export function find(root: FolderEntry, path: string, follows: boolean): Found {
     const last = steps.at(-1)
     return last === undefined ? root : last.folder.entries.get(last.name)
   }
+
   let linkCount = 0
   for (let name = names.shift(); name !== undefined; name = names.shift()) {
     const folder = here()
     if (!(folder instanceof FolderEntry)) throw new DiskError(folder ? 'ENOTDIR' : 'ENOENT')
     if ((folder.mode & 0o100) === 0) throw new DiskError('EACCES')
     if (isTooLong(name)) throw new DiskError('ENAMETOOLONG')
+
     const entry = folder.entries.get(name)
     if (entry instanceof LinkEntry && (follows || names.length > 0)) {
       if (++linkCount > LINKS_MAX) throw new DiskError('ELOOP')
@@ -86,6 +89,7 @@ export function find(root: FolderEntry, path: string, follows: boolean): Found {
     } else if (name === '..') steps.pop()
     else if (name !== '.') steps.push({ folder, name })
   }
+
   const entry = here()
   if (mustBeFolder && entry && !(entry instanceof FolderEntry)) throw new DiskError('ENOTDIR')
   return { ...(steps.at(-1) ?? { folder: root, name: '' }), entry, steps }

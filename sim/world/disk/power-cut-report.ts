@@ -22,15 +22,18 @@ export function watchLosses(root: FolderEntry, unsynced: Iterable<FileEntry>): (
   const before = new Map(pathsIn(root))
   const contents = new Map<Entry, Uint8Array>()
   for (const file of unsynced) contents.set(file, file.content.slice())
+
   const lossOf = (entry: Entry): string | undefined => {
     const content = contents.get(entry)
     const change = content && describeChange(content, (entry as FileEntry).content)
     return change && `${change}, ${OF_FILE}`
   }
+
   return () => {
     const after = new Map(pathsIn(root))
     const places = new Map([...after].map(([path, entry]) => [entry, path]))
     const known = new Set(before.values())
+
     const textOf = (path: string, entry: Entry): string | undefined => {
       const now = after.get(path)
       if (now === entry) return lossOf(entry)
@@ -42,6 +45,7 @@ export function watchLosses(root: FolderEntry, unsynced: Iterable<FileEntry>): (
       const isRenamed = former !== undefined && before.get(former) !== entry
       return `${isRenamed ? `had its former name ${former} again` : 'was gone'}, ${OF_FOLDER}`
     }
+
     const losses: FileLoss[] = []
     for (const [path, entry] of before) {
       const text = textOf(path, entry)

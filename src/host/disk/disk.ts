@@ -28,6 +28,7 @@ export function createDisk(fs: FileSystem): Disk {
     warnOfIgnored('open()', withoutFlag(options, flags))
     return new OpenFile(fs, path, await descriptorOf(fs, path, flags, options))
   }
+
   const writer =
     (call: 'writeFile()' | 'appendFile()', flags: DiskFlags): Disk['writeFile'] =>
     async (path, data, given) => {
@@ -43,11 +44,13 @@ export function createDisk(fs: FileSystem): Disk {
         await request('close', file)
       }
     }
+
   const readFile = (path: string, encoding: DiskEncoding) => {
     // Warn of ignored options such as the flag `a+`, with which node:fs would create a missing file.
     warnOfIgnored('readFile()', encoding)
     return closeAfter(open(path), (file) => file.readFile(encoding))
   }
+
   const sync: Disk['sync'] = async (path) => {
     try {
       await closeAfter(open(path), (file) => file.sync())
@@ -56,6 +59,7 @@ export function createDisk(fs: FileSystem): Disk {
       if (!(await request('stat', path)).isDirectory()) throw error
     }
   }
+
   const disk: Disk = {
     path: fs.path,
     readFile: readFile as Disk['readFile'],
@@ -104,6 +108,7 @@ export function createDisk(fs: FileSystem): Disk {
       return fs.watch(checkPath(folder), callback)
     },
   }
+
   randomNameOf.set(disk, () => fs.draw())
   if (fs.startBulkWriter !== undefined) bulkWritersOf.set(disk, fs.startBulkWriter)
   return disk

@@ -46,8 +46,10 @@ export function claimFolder(fs: FileSystem, folder: string): Claim {
   let systemLock: SystemLock | undefined
   /** The text of the lock file, once this process has written it. */
   let text: string | undefined
+
   const hasFile = () => text !== undefined && !isForbidden(fs, path) && readText(fs, path) === text
   const checkFile = () => hasFile() || isForbidden(fs, path) || checkOwner(fs, folder, path)
+
   const occupy = () => {
     checkFile()
     const next = fs.occupy?.(folder)
@@ -62,10 +64,12 @@ export function claimFolder(fs: FileSystem, folder: string): Claim {
     systemLock?.release()
     systemLock = next
   }
+
   const write = () => {
     claimFile(fs, folder, path)
     text = readText(fs, path)
   }
+
   makeFolder(fs, folder)
   occupy()
   try {
@@ -76,6 +80,7 @@ export function claimFolder(fs: FileSystem, folder: string): Claim {
       throw error
     }
   }
+
   return {
     release() {
       try {
@@ -95,6 +100,7 @@ export function claimFolder(fs: FileSystem, folder: string): Claim {
         // Ignore disk errors here, because the caller's next write reports them.
         if (error instanceof UsageError) throw error
       }
+
       if (!isForbidden(fs, path)) return systemLock?.doubt()
       return `this process may not read ${path}, so a node of an earlier Lyre may share the folder: remove that file if no other node runs`
     },

@@ -49,6 +49,7 @@ export async function replaceFileSoon(
       return name === 'fsync' ? (fs.request(name, ...args) as never) : fs.call(name, ...args)
     },
   })
+
   const sync = async (folder: string) => {
     let file: number | undefined
     try {
@@ -60,6 +61,7 @@ export async function replaceFileSoon(
       if (file !== undefined) fs.call('close', file)
     }
   }
+
   await awaitSteps(replace({ ...disk, sync }, path, contentOf(fs, text, options)))
 }
 

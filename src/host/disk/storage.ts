@@ -23,6 +23,7 @@ function folderOf(fs: FileSystem, given: string): Folder {
   const pinned = attempt(`cannot find ${given}`, () =>
     fs.path.isAbsolute(folder) ? folder : pathIn(fs, fs.path.resolve('.'), folder),
   )
+
   const at = <Result>(verb: string, name: string, act: (path: string) => Result): Result => {
     return attempt(`cannot ${verb} ${pathIn(fs, folder, name)}`, () =>
       act(pathIn(fs, pinned, name)),
@@ -31,6 +32,7 @@ function folderOf(fs: FileSystem, given: string): Folder {
   let held: Claim | undefined
   /** The writes that are under way, by the names of their files. */
   const latest = new Map<string, symbol>()
+
   return {
     path: pinned,
     read: (name) =>

@@ -136,6 +136,7 @@ function* writeAndRename(
   const { bytes, mode, isSecret, like } = content
   const folder = disk.path.dirname(target)
   const temporary = disk.path.join(folder, temporaryName(content.draw()))
+
   let opened: StepFile
   try {
     opened = yield* call(disk.open(temporary, 'wx', old ? 0o600 : mode))
@@ -143,6 +144,7 @@ function* writeAndRename(
     if (codeOf(error) !== 'EEXIST') throw error
     return yield* writeAndRename(disk, target, content, old, isRetry)
   }
+
   try {
     yield* withFile(opened, function* (file) {
       const stats = yield* call(file.stat())
@@ -160,6 +162,7 @@ function* writeAndRename(
     yield* attempt(() => disk.unlink(temporary))
     throw error
   }
+
   yield disk.sync(folder)
 }
 

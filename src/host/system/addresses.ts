@@ -48,6 +48,7 @@ function listInterfaces(): NetworkInterface[] {
     IPv4: !WITHOUT_LOOPBACK_BROADCAST.includes(platform),
     IPv6: !LINUX.includes(platform),
   }
+
   const list: NetworkInterface[] = []
   for (const [name, found = []] of Object.entries(networkInterfaces())) {
     // Windows uses numbers as zones, and reports them only with link-local addresses.
@@ -60,10 +61,12 @@ function listInterfaces(): NetworkInterface[] {
       if (!address.startsWith('fe80:')) return { ...one, zone }
       return { ...one, address: `${address}%${zone}`, zone, index }
     })
+
     const ipv6 = listed.filter(({ family }) => family === 'IPv6')
     // Put the oldest address first, because newer ones of the same kind may be temporary (RFC 8981).
     if (LINUX.includes(platform)) ipv6.reverse()
     list.push(...listed.filter(({ family }) => family === 'IPv4'), ...ipv6)
   }
+
   return list
 }

@@ -41,6 +41,7 @@ export function occupy(folder: string): SystemLock | 'taken' | undefined {
   for (let attempt = 1; ; attempt++) {
     const own = listenIn(folder)
     if (own === undefined) return undefined
+
     const others = namesIn(own.folder).filter((name) => name !== own.name)
     const { rivals, unchecked } = check(own.folder, others)
     // A rival may have removed our socket as stale, between our bind and listen.
@@ -53,6 +54,7 @@ export function occupy(folder: string): SystemLock | 'taken' | undefined {
         release: own.close,
       }
     }
+
     own.close()
     // Contenders take a new name for each attempt, so a name that stays is that of the holder.
     if (attempt === ATTEMPTS_MAX || rivals.some((name) => before.includes(name))) return 'taken'

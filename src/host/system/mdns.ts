@@ -123,6 +123,7 @@ class SystemMulticastDnsSocket implements MulticastDnsSocket {
     this.#socket = socket
     this.#handlers = handlers
     this.#group = { address: GROUP, port: options.port }
+
     // The package gets this object instead of the socket. It cannot bind or close the socket, and only gets packets that passed
     // admits().
     const gate = Object.assign(new EventEmitter(), {
@@ -136,12 +137,14 @@ class SystemMulticastDnsSocket implements MulticastDnsSocket {
         }
       },
     })
+
     this.#codec = create({
       socket: gate as unknown as Socket,
       port: options.port,
       bind: false,
       multicast: false,
     })
+
     const fail = (error: Error) => handlers.fail(error)
     this.#codec.on('error', fail)
     // An invalid packet is a mistake of its sender, not a problem of the socket.
@@ -149,6 +152,7 @@ class SystemMulticastDnsSocket implements MulticastDnsSocket {
     this.#codec.on('packet', (packet, { address, port }) =>
       handlers.receive(fromWire(packet), { address, port }),
     )
+
     socket.on('error', fail)
     socket.on('message', (octets, from) => {
       // Drop packets from port 0, because that source is forged and cannot be answered.

@@ -46,6 +46,7 @@ export async function startAsProgram(
     isListening = false
     for (const signal of SIGNALS) own.off(signal, stop)
   }
+
   let stopped: Promise<void> | undefined
   // A handler from once() that comes before ours is already gone when ours runs.
   const hadHandler = own.listenerCount('SIGTERM') > 0
@@ -59,15 +60,18 @@ export async function startAsProgram(
     // The timer fires only if something else keeps the process alive, such as an interval of the program.
     stopped = node.stop().finally(() => setTimeout(own.exit, exitMs).unref())
   }
+
   const listenToSignals = () => {
     // Do not replace the handlers, because Node.js drops a signal that is waiting for the removed ones.
     if (isListening) return
     isListening = true
     for (const signal of SIGNALS) own.on(signal, stop)
   }
+
   listen('start', listenToSignals)
   listen('stop', unlisten)
   listenToSignals()
+
   try {
     await node.start()
   } catch (error) {

@@ -32,16 +32,19 @@ export function listen(
     stream.start(accept(stream))
   })
   server.unref()
+
   // Later errors are connections that broke before they were accepted. Their peers dial again.
   const listening = new Promise<void>((resolve, reject) => {
     server.once('listening', resolve).on('error', reject)
   })
   listening.catch(() => {})
+
   let removeFile: (() => void) | undefined
   if ('path' in at) removeFile = listenAtPath(server, at.path, options)
   else if (!options.isUrgent || !listenNow(server, at, backlog)) {
     server.listen({ host: at.address, port: at.port, backlog, exclusive: true })
   }
+
   return {
     listening,
     get port(): number {

@@ -97,12 +97,14 @@ export class SystemStream implements Stream {
       case 'drain':
         this.#handlers?.drain()
         break
+
       case 'data': {
         // A plain view of the same bytes, because slice() of a Buffer does not copy, as applications expect of a Uint8Array.
         const { buffer, byteOffset, length } = about as Buffer
         this.#handlers?.receive(new Uint8Array(buffer, byteOffset, length))
         break
       }
+
       case 'error':
         this.#failure = about as NodeJS.ErrnoException
         break

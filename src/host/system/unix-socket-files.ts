@@ -26,9 +26,11 @@ export function listenAtFile(
   }
   // Check the folder first, because listen() would report a missing folder as EACCES.
   statSync(dirname(path))
+
   const temporary = temporaryPathOf(path)
   const [from, to] = [resolve(temporary), resolve(path)]
   let inode: bigint | undefined
+
   const remove = (): void => {
     server.off('listening', move)
     if (!removers.delete(remove)) return
@@ -39,6 +41,7 @@ export function listenAtFile(
       // Ignore the error: either the file is already gone, or the next server will replace it.
     }
   }
+
   const move = (): void => {
     inode = lstatSync(from, { bigint: true }).ino
     try {
@@ -50,6 +53,7 @@ export function listenAtFile(
     if (removers.size === 0) process.on('exit', removeAll)
     removers.add(remove)
   }
+
   listenAt(temporary)
   if (server.listening) move()
   else server.prependOnceListener('listening', move)

@@ -44,6 +44,7 @@ export function findLost(list: DeviceList, own: string, word: string): Named[] {
     entries.filter(
       (one): one is Entry<Grant> => one.content.type === 'grant' && one.content.device === id,
     )
+
   const present = [...devices.values()].filter(
     (one) =>
       one.isOwner &&
@@ -62,10 +63,12 @@ export function findLost(list: DeviceList, own: string, word: string): Named[] {
       `several owners have had the name ${word}, and a thief may have renamed them: use the id of the lost one, ${each.join(' or ')}`,
     )
   }
+
   const removed = [...revoked]
     .map(([id, name]) => ({ id, name }))
     .filter((one) => isCalled(one, word) && entries.some(({ signer }) => signer === one.id))
   if (removed.length > 0) return removed
+
   const { name, isOwner } = findDevice(list.standing, word)
   throw new UsageError(
     isOwner
@@ -89,15 +92,18 @@ export function undoingsOf(
   const repeating = staying.filter(
     (one) => 'replaces' in one && one.replaces.some((id) => drop.includes(id)),
   )
+
   return [...new Set(repeating.map(subjectOf))].flatMap((subject): Statement[] => {
     const isAbout = (one: Statement): boolean => subjectOf(one) === subject
     const added = new Set(dropped.filter(isAbout).flatMap((one) => addedBy(before, one)))
     const sample = repeating.find(isAbout) as Grant | RoleRules
+
     if (sample.type === 'role') {
       const { rules = [], heads = [] } = after.standing.roles.get(sample.name) ?? {}
       const left = rules.filter((rule) => !added.has(textOf(rule)))
       return left.length === rules.length ? [] : [{ ...sample, rules: left, replaces: heads }]
     }
+
     const granted = after.standing.devices.get(sample.device)
     if (granted === undefined || granted.isOwner) return []
     const { name, heads: replaces } = granted
@@ -105,6 +111,7 @@ export function undoingsOf(
       (one) => one.type === 'grant' && isAbout(one) && one.replaces.length === 0,
     )
     if (!isAdmitted) return [{ type: 'revoke', device: sample.device, name }]
+
     const roles = granted.roles.filter((role) => !added.has(`role ${role}`))
     const nodes = granted.nodes.filter((node) => !added.has(`node ${node}`))
     return [{ ...sample, name, roles, nodes, replaces }]
@@ -163,8 +170,10 @@ function describe(list: DeviceList, content: Statement): Omit<LostChange, 'id'> 
         text: `${verb} ${name} (${device.slice(0, SHORT_ID_DIGITS)}), ${words.join('; ')}`,
       }
     }
+
     case 'role':
       return { kind: 'rules', name: content.name, text: describeRules(list, content) }
+
     case 'revoke': {
       const { device } = content
       const name = list.standing.revoked.get(device) ?? content.name
@@ -172,6 +181,7 @@ function describe(list: DeviceList, content: Statement): Omit<LostChange, 'id'> 
       if (!content.name.endsWith(REPLACED)) return { kind: 'revocation', name, device, text }
       return { kind: 'replacement', name, device, text: `${text}, because a new card replaces it` }
     }
+
     default:
       return { kind: 'unknown', name: '', text: 'is of a later version of Lyre' }
   }

@@ -54,6 +54,7 @@ export async function initDevicesAt(host: Host, options: InitOptions): Promise<F
   const known = { networkKey: true, deviceKey: true, name: true, enforce: true, defaultRules: true }
   refuseUnknownOptions('initDevices()', options, known)
   const name = checkDeviceName(options.name)
+
   const ciphers = await host.ciphers()
   const networkKey = readKeyFile(host, options.networkKey)
   const path = options.deviceKey ?? findDevicePath(host.storage, options.networkKey)
@@ -62,12 +63,14 @@ export async function initDevicesAt(host: Host, options: InitOptions): Promise<F
       `this machine is a device already, with the key in ${path}: lyre devices shows its list. To begin another list, delete that file, and pair all machines again`,
     )
   }
+
   const isEnforced = checkType('enforce', options.enforce, 'boolean') ?? networkKey === undefined
   const [recovery, pair] = [signingPairOf(ciphers), signingPairOf(ciphers)]
   const network = toHex(recovery.publicKey)
   const device = new OwnDevice(host, path, pair, network)
   device.prepare(ciphers)
   const { id, notary, list } = device
+
   const hasDefaults = checkType('defaultRules', options.defaultRules, 'boolean') ?? true
   const rules = (hasDefaults ? DEFAULT_RIGHTS : []).map((right) => ({ right, pattern: '*' }))
   const first: Statement[] = [
@@ -79,14 +82,17 @@ export async function initDevicesAt(host: Host, options: InitOptions): Promise<F
     signEntry(notary, recovery, base),
     ...first.map((one) => signEntry(notary, pair, one)),
   ]
+
   if (networkKey === undefined || needsDeviceKey(networkKey) !== isEnforced) {
     const key = copyOfKey(networkKey ?? drawNetworkKey(ciphers), isEnforced)
     writeKeyFile(host.storage, options.networkKey, key)
   }
+
   // Write the key without its network first: nodes ignore such a key, so the list takes effect only once it is completely on disk.
   writeDeviceKey(host.storage, path, { ...pair, network: undefined }, options.networkKey)
   device.folder.write(signed.map((bytes) => list.decode(bytes)))
   writeDeviceKey(host.storage, path, { ...pair, network })
+
   return {
     recoveryKey: formatRecoveryKey(ciphers, recovery.secretKey),
     isEnforced,

@@ -49,6 +49,7 @@ export async function createInvitationAt(
   }
   refuseUnknownOptions('createInvitation()', options, known)
   const terms = checkTerms(options)
+
   const { network } = await Admitter.open(host, options)
   const { folder, name } = placeOf(host.storage, path)
   if (folder.read(name) !== undefined) {
@@ -56,6 +57,7 @@ export async function createInvitationAt(
       `${path} exists, and machines may wait with it: choose another name, or delete it`,
     )
   }
+
   const content = {
     lyre: 'invitation',
     warning: WARNING,

@@ -54,6 +54,7 @@ export async function acceptInvitationAt(
   checkSignal(options.signal)?.throwIfAborted()
   checkInteger('timeoutMs', options.timeoutMs ?? 1, { min: 1, max: 86_400_000 })
   checkType('onFailure', options.onFailure, 'function')
+
   const { host } = place
   const invitation = readInvitation(host, path)
   const device =
@@ -62,6 +63,7 @@ export async function acceptInvitationAt(
   if (device === undefined)
     throw new UsageError(`there is no file ${path}: an owner makes it with lyre devices invite`)
   if (invitation === undefined) return device
+
   const { folder, name } = placeOf(host.storage, path)
   await host.disk?.unlink(`${folder.path}/${name}`).catch((error: Error) => {
     options.onFailure?.(
@@ -84,12 +86,14 @@ function presentDevice(
     deviceKey: path = findDevicePath(host.storage, networkKey),
     replace,
   } = options
+
   const key = readDeviceKey(host.storage, path)
   if (key?.network === undefined) return undefined
   if (invitation !== undefined && key.network !== invitation.network) {
     if (replace) return undefined
     throw new UsageError(`${path} is the key of a device of another network: --replace replaces it`)
   }
+
   const device = new OwnDevice(host, path, key, key.network)
   const granted = device.list.standing.devices.get(device.id)
   if (granted?.isOwner && invitation !== undefined) {
@@ -97,6 +101,7 @@ function presentDevice(
       'this machine is an owner: to admit the invited machines, leave out --join',
     )
   }
+
   // Treat a device with a damaged list as admitted, so that its programs start and repair the list.
   const isRepairable = device.doubt !== undefined && invitation === undefined
   if (!(granted || isRepairable) || readKeyFile(host, networkKey) === undefined) return undefined
@@ -112,6 +117,7 @@ async function join(
   const joining = joiningOf(place.host, invitation, options)
   const node = await createPairingNode(place, options, { awaitInterface: true })
   const scope = Scope.overRestarts(node.lyre, signal)
+
   const conversations = new Map<Uuid, Conversation>()
   let failure = 'no owner has opened the invitation: run lyre pair --invitation there'
   try {
@@ -119,6 +125,7 @@ async function join(
       scope.own(() => reject(signal?.aborted ? signal.reason : new TimeoutError(failure)))
       if (timeoutMs !== undefined) scope.after(timeoutMs, () => scope.close())
       scope.on(node.lyre, 'exit', ({ peer }) => void conversations.delete(peer.uuid))
+
       scope.on(node.lyre, 'whisper', ({ peer: { uuid }, content }) => {
         const { type, parts: [invited] = [] } = decodePairing(content) ?? {}
         if (type !== 'invitation' || invited === undefined) return
@@ -139,6 +146,7 @@ async function join(
           })
         })
       })
+
       node.lyre.start({ signal }).catch(reject)
     })
   } finally {

@@ -53,17 +53,20 @@ export async function admitInvitedAt(
     signal: true,
   }
   refuseUnknownOptions('admitInvited()', options, { ...own, ...NETWORK_OPTIONS })
+
   const { forMs = 3_600_000, signal } = options
   checkSignal(signal)?.throwIfAborted()
   checkInteger('forMs', forMs, { min: 1, max: 86_400_000 })
   checkType('onProgress', options.onProgress, 'function')
   checkType('onFailure', options.onFailure, 'function')
+
   const invitation = readInvitation(place.host, path)
   if (invitation === undefined)
     throw new UsageError(`there is no file ${path}: make it with lyre devices invite`)
   const admitter = await Admitter.open(place.host, options)
   if (admitter.network !== invitation.network)
     throw new UsageError(`${path} is an invitation of another network`)
+
   const node = await createPairingNode(place, options)
   const scope = Scope.overRestarts(node.lyre, signal)
   const reception = new Reception(
@@ -71,6 +74,7 @@ export async function admitInvitedAt(
     scope,
     options,
   )
+
   try {
     await node.lyre.start({ signal })
     options.onProgress?.(reception.places)
@@ -80,6 +84,7 @@ export async function admitInvitedAt(
     scope.close()
     await node.lyre.stop()
   }
+
   signal?.throwIfAborted()
   return reception.places
 }
@@ -119,6 +124,7 @@ class Reception {
   async #serve(newcomer: Uuid): Promise<void> {
     const { admitter, lyre } = this.#setting
     const conversation = new Conversation(this.#setting, newcomer, 'owner')
+
     let isProved = false
     try {
       const device = await conversation.run(async () => {
@@ -129,6 +135,7 @@ class Reception {
         return admitter.admit(conversation, describe, (id) => this.#unconfirmed.add(id))
       })
       if (device === undefined) return
+
       this.#unconfirmed.delete(device.id)
       const { places } = this
       this.#handlers.onProgress?.(places, device)
@@ -148,6 +155,7 @@ class Reception {
     const invited = ciphers.random(RANDOM_BYTES)
     conversation.sendPairing('invitation', invited)
     const [offered, share] = await conversation.receivePairing('offer')
+
     const exchange = new PairingExchange(ciphers, {
       code: invitation.code,
       newcomer,
@@ -158,12 +166,14 @@ class Reception {
     const secrets = exchange.finish(share, 'member')
     if (secrets === undefined)
       throw new PairingError('ended', 'the other machine sent a weak point')
+
     conversation.sendPairing('answer', exchange.share)
     const [tag] = await conversation.receivePairing('proof')
     if (!isEqual(tag, secrets.newcomerTag)) {
       conversation.sendPairing('refusal', Uint8Array.of(0))
       return false
     }
+
     conversation.sendPairing('admit', secrets.memberTag)
     conversation.useKey(secrets.admissionKey)
     return true

@@ -20,6 +20,7 @@ export async function withListLock(
   const { clock, host } = lyre
   const { path } = device.folder
   const lateAt = clock.now() + WAIT_MS
+
   const claim = (): (() => void) | undefined => {
     try {
       return host.storage.folder(path).claim()
@@ -28,6 +29,7 @@ export async function withListLock(
       return error instanceof UsageError && error.cause === undefined ? undefined : () => {}
     }
   }
+
   let release = claim()
   while (release === undefined) {
     if (clock.now() >= lateAt) {
@@ -39,6 +41,7 @@ export async function withListLock(
     signal.throwIfAborted()
     release = claim()
   }
+
   try {
     change()
   } finally {

@@ -45,11 +45,13 @@ export function awaitSpread(
   return new Promise((resolve, reject) => {
     let spread = spreadOf(lyre, node, expected)
     let askedHash = ''
+
     const ask = ({ uuid, device }: Peer): void => {
       if (device === undefined || device.via !== undefined) return
       spreader.reports.delete(uuid)
       spreader.ask(uuid)
     }
+
     const check = (): void => {
       if (askedHash !== gate.device.list.hash) {
         askedHash = gate.device.list.hash
@@ -60,12 +62,14 @@ export function awaitSpread(
       const mayCome = needsOne && saved.length === 0 && unsaved.length + absent.length > 0
       if (behind.length === 0 && !mayCome) scope.close()
     }
+
     scope.own(() => {
       if (signal?.aborted) reject(signal.reason)
       else resolve(spread)
       node.woke()
     })
     if (scope.isClosed) return
+
     scope.own(spreader.watch(check))
     scope.own(gate.watch(check))
     scope.on(lyre, 'exit', () => scope.defer(check))
@@ -74,6 +78,7 @@ export function awaitSpread(
       check()
     })
     scope.after(timeoutMs, () => scope.close())
+
     check()
   })
 }

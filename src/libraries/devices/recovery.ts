@@ -89,10 +89,12 @@ export class Recovery {
     this.#lyre = lyre
     this.#node = node
     this.#recovery = recovery
+
     this.#lost = without.flatMap((word) => findLost(device.list, device.id, word))
     this.#former =
       formerId === undefined ? [] : [{ id: formerId, name: standing.revoked.get(formerId) ?? name }]
     this.#name = standing.devices.get(device.id)?.name ?? name
+
     const others = [...standing.devices.values()].filter(
       (one) => one.id !== device.id && !this.#lost.some(({ id }) => id === one.id),
     )
@@ -101,6 +103,7 @@ export class Recovery {
         `another device is called ${this.#name}: give this machine another name, as in lyre devices recover --name NAME`,
       )
     }
+
     this.list = listingOf(standing)
     this.absent = byName(
       unmetOf(node).filter((one) => !this.#lost.some(({ id }) => id === one.id)),
@@ -123,10 +126,12 @@ export class Recovery {
     const unknown = drop.find((id) => !this.changes.some((change) => change.id === id))
     if (unknown !== undefined)
       throw new UsageError(`${String(unknown).slice(0, SHORT_ID_DIGITS)} is none of the changes`)
+
     const { device } = this.#node.gate
     const { list, notary } = device
     const sign = (pair: SigningPair, statement: Statement): Entry =>
       list.decode(signEntry(notary, pair, statement))
+
     const revocations = [...this.#lost, ...this.#former].map(
       (gone): Statement => ({ type: 'revoke', device: gone.id, name: gone.name }),
     )
@@ -137,17 +142,20 @@ export class Recovery {
     after.add([...list.entries.values(), ...entries])
     const own = [this.#ownGrant(), ...undoingsOf(list, after, drop)]
     entries.push(...own.map((one) => sign(device.pair(), one)))
+
     device.folder.write([...list.entries.values(), ...entries])
     writeDeviceKey(this.#lyre.host.storage, device.path, {
       ...device.pair(),
       network: list.network,
     })
+
     const { met } = this.#node.problems
     const present = [...list.standing.devices.values()].filter(({ id }) => met.has(id))
     const expected = [...met.keys()]
     for (const { id } of present) met.delete(id)
     list.add(entries)
     device.vouch()
+
     // Also wait for a new handshake with each device whose grant is dropped: it obeys the lost owner until it receives the new list.
     const { devices, revoked } = list.standing
     const unnotified = (): Granted[] =>
@@ -156,6 +164,7 @@ export class Recovery {
       confirm(this.#lyre, this.#node, checked, expected),
       waitFor(this.#lyre, () => unnotified().length === 0, checked),
     ])
+
     const behind = [...spread.behind, ...unnotified().map(({ name }) => name)]
     if (list.base === entries[0]) return { ...spread, behind }
     throw new UsageError(
@@ -177,18 +186,21 @@ export class Recovery {
     const lost = this.#lost.map(({ id }) => id)
     const stays = new Set([...(list.base?.content.kept ?? []), ...this.changes.map(({ id }) => id)])
     for (const id of drop) stays.delete(id)
+
     const kept = [...list.entries.values()].filter(({ id, signer, content }) => {
       // Leave out the lost owners' grants, so that they are unlisted even on a device that never receives their revocation.
       if (content.type === 'base' || (content.type === 'grant' && lost.includes(content.device)))
         return false
       return stays.has(id) || !lost.includes(signer)
     })
+
     const keptBytes = kept.reduce((sum, { bytes }) => sum + bytes.length, 0)
     if (kept.length > KEPT_MAX || keptBytes > KEPT_BYTES_MAX) {
       throw new UsageError(
         `a recovery keeps at most ${KEPT_MAX} changes and ${KEPT_BYTES_MAX} bytes: drop more of them, or begin a new list`,
       )
     }
+
     const generation = (list.base?.content.generation ?? 0) + (lost.length > 0 ? REMOVAL_STEP : 1)
     const owners = [...list.standing.devices.values()]
       .filter(({ isOwner }) => isOwner)
@@ -232,6 +244,7 @@ export async function openRecoveryAt(
     signal: true,
   }
   refuseUnknownOptions('openRecovery()', options, { networkKey: true, deviceKey: true, ...own })
+
   const {
     gatherMs = 10_000,
     signal,
@@ -240,15 +253,18 @@ export async function openRecoveryAt(
   checkSignal(signal)?.throwIfAborted()
   checkInteger('gatherMs', gatherMs, { min: 0, max: 86_400_000 })
   checkDeviceName(options.name)
+
   const ciphers = await host.ciphers()
   const recovery = signingPairOf(ciphers, parseRecoveryKey(ciphers, options.recoveryKey))
   const network = toHex(recovery.publicKey)
+
   const networkKey = readKeyFile(host, options.networkKey)
   if (networkKey === undefined) {
     throw new UsageError(
       `there is no network key in ${options.networkKey}: get it with lyre pair on any device, and lyre pair --join here`,
     )
   }
+
   const saved = readDeviceKey(host.storage, path)
   if ((saved?.network ?? network) !== network) {
     throw new UsageError(
@@ -257,6 +273,7 @@ export async function openRecoveryAt(
   }
   const key = saved ?? { ...signingPairOf(ciphers), network: undefined }
   if (saved === undefined) writeDeviceKey(host.storage, path, key, options.networkKey)
+
   const gatherAs = async (device: OwnDevice, formerId?: string): Promise<Recovery> => {
     const lyre = createLyre({
       ...options.node,
@@ -274,11 +291,13 @@ export async function openRecoveryAt(
       throw error
     }
     await lyre.stop()
+
     // Generate a new key, because a thief may have a copy of one that is no longer listed. commit() saves it.
     const renewed = new OwnDevice(host, path, signingPairOf(ciphers), network)
     renewed.list.add(device.list.entries.values())
     return gatherAs(renewed, device.id)
   }
+
   return gatherAs(new OwnDevice(host, path, key, network))
 }
 

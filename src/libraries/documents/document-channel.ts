@@ -91,13 +91,16 @@ export class DocumentChannel {
     if (lyre.channel(name).listenerCount('message') > 0) {
       throw new UsageError(`this node shares ${name} already: close that first`)
     }
+
     const scope = Scope.overRestarts(lyre)
     const channel = scope.channel(name)
     // A send to our own uuid reaches no peer, but checks the size limit. Otherwise a later edit of the user would throw.
     scope.setUp(() => channel.send(lyre.uuid, new Uint8Array(PART_BYTES + HEAD_BYTES)))
+
     this.#scope = scope
     this.#channel = channel
     this.#slowPeers = scope.slowPeers((uuid) => this.#proceed(uuid))
+
     for (const peer of channel.peers()) channel.send(peer, BEGINNING)
     channel.on('enter', ({ peer }) => {
       channel.send(peer, BEGINNING)
@@ -109,6 +112,7 @@ export class DocumentChannel {
       this.#handlers?.exit(peer.uuid)
     })
     channel.on('message', ({ peer, content }) => this.#read(peer, content))
+
     scope.beforeStop(async ({ signal }) => {
       await this.#handlers?.stopping?.(signal)
       await this.sent()

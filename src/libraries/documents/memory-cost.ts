@@ -207,6 +207,7 @@ function readContent(walk: Walk, kind: number): void {
       walk.text()
       walk.json()
       break
+
     case STRUCTS.type: {
       const type = walk.integer()
       check(type <= TYPE_MAX)
@@ -214,6 +215,7 @@ function readContent(walk: Walk, kind: number): void {
       walk.cost += COSTS.type
       break
     }
+
     case STRUCTS.any:
       for (let count = walk.length(); count > 0; count--) readAny(walk, 0)
       break

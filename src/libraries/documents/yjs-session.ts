@@ -201,18 +201,21 @@ export class YjsSession {
         if (!member.hasSpoken) member.next ??= 'sync'
         this.#awareness.apply(uuid, body, this.#channel)
         break
+
       case MESSAGE_KINDS.question:
         if (!this.#channel.admits(uuid, costOfStateVector(body))) break
         member.lacksFrom = body.slice()
         member.isAsking = true
         this.#answer(uuid, member)
         break
+
       case MESSAGE_KINDS.document:
         this.#readDocument(uuid, member, body)
         break
       case MESSAGE_KINDS.change:
         if (this.#apply(uuid, member, body) === 'early') member.next ??= 'sync'
         break
+
       case MESSAGE_KINDS.missed:
         member.next ??= 'sync'
         break

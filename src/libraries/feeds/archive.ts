@@ -53,15 +53,18 @@ export async function saveFeedWith(
   const { to, bytesMax, signal, from, orderWaitMs, idleMs, revoked } = options
   if (typeof to !== 'string' || to === '') throw new UsageError('saveFeed() needs a folder in to')
   if (bytesMax !== undefined) checkNumber('bytesMax', bytesMax, { min: BYTES_MIN })
+
   const folder = lyre.disk.path.resolve(to)
   const busy = busyFoldersOf(lyre)
   if (busy.has(folder)) {
     throw new UsageError(`saveFeed() already writes to ${folder}: give each feed its own folder`)
   }
+
   const lock = new ArchiveLock(lyre.disk, storage, folder)
   const archive = new Archive(lyre, folder, lock)
   const handleGap = (gap: FeedGap): void => archive.handleGap(gap)
   busy.add(folder)
+
   try {
     const isRewound = from !== undefined && from !== 'now'
     await archive.load(bytesMax, isRewound || feed.readerName === undefined)
@@ -157,6 +160,7 @@ class Archive {
     const fileBytesMax = Math.min(bytesMax * FILE_SHARE, FILE_BYTES_MAX)
     for (const files of [this.#gaps, this.#entries]) await files.rescue()
     await this.#gaps.append(this.#gapLines.splice(0), bytesMax * GAPS_SHARE, fileBytesMax / 4)
+
     const waiting = new Map(
       entries.map((entry) => [entry, { ...parseId(entry.id), writer: entry.writer }]),
     )
@@ -167,6 +171,7 @@ class Archive {
       const lines = fresh.map(([entry]) => `${JSON.stringify(recordOf(entry))}\n`)
       const { deletedUpTo } = this.#entries
       const files = await this.#entries.append(lines, bytesMax - this.#gaps.bytes, fileBytesMax)
+
       const hasDeleted = this.#entries.deletedUpTo > deletedUpTo
       if (hasDeleted && fresh.some(([{ writtenAt }]) => writtenAt <= this.#savedUntil)) this.#warn()
       this.#ids.handleDeleted(this.#entries.deletedUpTo)
@@ -175,8 +180,10 @@ class Archive {
         waiting.delete(entry)
       }
     }
+
     const isWatching = this.#gaps.isWatching || this.#entries.isWatching
     if (isWatching && !this.#watchTimer.isSet) this.#watchTimer.within(WATCH_MS)
+
     if (this.#entries.used === used) return
     // Renew the lock and the limit after starting a file, because the user may have moved the whole folder away.
     await this.#lock.claim()

@@ -83,6 +83,7 @@ export class FeedConfirmations {
     const site = captureSite()
     await appends
     const appended = this.#unchecked
+
     const { authority } = this.#context
     // Go by the key, because a revoked node has no `device`, and its own logs would look foreign.
     const self = { device: authority.rights.holder }
@@ -95,6 +96,7 @@ export class FeedConfirmations {
       const all = ranges.length === 0 ? [] : [[undefined, tip] as const, ...addressed]
       return all.map(([to, number]) => ({ logId: id, to, number }))
     })
+
     const { feed } = this.#context.reports
     const late = () =>
       `no reader or keeper has fetched the entries of the feed ${feed} after ${timeoutMs} ms`
@@ -112,9 +114,11 @@ export class FeedConfirmations {
         this.#fetches.delete(wait)
       }
     })
+
     for (const { logId, number } of goals) {
       this.#fetchedUpTo.set(logId, Math.max(number, this.#fetchedUpTo.get(logId) ?? 0))
     }
+
     const count = appended === undefined ? 0 : this.#countLost(appended)
     if (count === 0) return
     const text = `${count} entries of the feed ${feed} were deleted or damaged before another node got them: raise bytesMax (--max) or keepMs (--keep), or add a keeper`
@@ -271,6 +275,7 @@ export class FeedConfirmations {
       const outcome = outcomeOf(all, [{ epoch, first: number, last: number }], number)
       return outcome === 'handled' || 'is unknown here: this node has lost it, or never wrote it'
     }
+
     const acks = peerStates.acks.of(log.origin, to)
     const epochRanges = withEpochRanges(log.epochRanges, found.epochRanges)
     const outcome = outcomeOf(acks, epochRanges, number)
@@ -281,6 +286,7 @@ export class FeedConfirmations {
     if (rangeAt(this.#missedIn(log, to, epochRanges), number)) {
       return 'was deleted before its reader got it; an absent one of that name may have got it'
     }
+
     // Do not give up while a present reader may still be handling the entry, even if it has acknowledged nothing yet.
     const isAtWork = (member: Member) => {
       const keys = [member.key, links.readerKeyOf(member)]

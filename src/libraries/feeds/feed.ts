@@ -168,12 +168,14 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
   ): Promise<boolean> {
     const { links, authority } = this.#context
     links.followName()
+
     const gap = (gap: FeedGap): void => void this.emit('gap', gap)
     const withheld = (skipped: FeedWithheld): void => void this.emit('withheld', skipped)
     const handlers = { entry: handler, gap, withheld, calls: this.#calls }
     const reading = new Reading(this.#context, this.#file, handlers, settings)
     this.#reading = reading
     this.#exchange.setReader(reading.pulling)
+
     const stopListening = onAbort(settings.signal, () => reading.pulling.end())
     let isRenamed = false
     const unwatch = authority.rights.watch(() => {
@@ -182,6 +184,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
       isRenamed = true
       reading.pulling.end()
     })
+
     try {
       await reading.run()
       return isRenamed

@@ -34,6 +34,7 @@ export class Exchange {
     const { scope } = base
     const { lyre } = scope
     const { clock } = lyre
+
     const peerStates = new PeerStates(base, saved)
     const links = new Links(base, base.settings.memory, {
       message: (member, message) => this.#handleMessage(member, message),
@@ -42,18 +43,21 @@ export class Exchange {
     })
     this.context = { ...base, clock, random: () => lyre.random(), peerStates, links }
     this.#changed = changed
+
     this.holder = new FeedHolder(this.context, changed, (peer, origin) => {
       const [pulling] = this.#pullings
       if (peer === lyre.uuid || pulling === undefined) return undefined
       // Any peer may become a writer, so all get the acknowledgement by which a reader announces itself.
       return origin === NO_ORIGIN ? 'writer' : pulling.puller.roleOf(peer, origin)
     })
+
     this.#keeper = base.settings.keeper ? new Keeper(this.context) : undefined
     this.#status = new StatusValue(this.context)
     this.#status.publish()
     scope.own(() => {
       for (const pulling of this.#pullings) pulling.end()
     })
+
     const { rights } = base.authority
     if (!rights.hasDevices) return
     scope.own(rights.watch(() => this.#handleList()))
@@ -132,15 +136,18 @@ export class Exchange {
         this.#status.publishSoon()
         this.#changed()
         break
+
       case 'want':
         this.holder.handleWant(member, message)
         this.#changed()
         break
+
       case 'done':
         this.holder.handleDone(member, message)
         if (peerStates.handleDone(message)) this.handleAcks()
         else if (message.audience !== undefined) this.holder.announce()
         break
+
       case 'query':
         this.holder.handleQuery(member, message)
         break
@@ -148,6 +155,7 @@ export class Exchange {
         this.#reader?.onHandled(message, member)
         this.#reader?.proceed()
         break
+
       default:
         this.#reader?.handleMessage(member, message)
         if (!isSelf) this.#keeper?.pulling.handleMessage(member, message)

@@ -23,6 +23,7 @@ export async function openFeedWith<Value, Input>(
 ): Promise<Feed<Value, Input>> {
   const settings = settingsOf(lyre, name, options)
   const names = openNamesOf(lyre)
+
   // Wait for a previous feed of this name, because a stop() with a short deadline may have returned before its store was closed.
   const former = names.get(name)
   if (former?.isClosed) await former.undone()
@@ -32,12 +33,14 @@ export async function openFeedWith<Value, Input>(
   if (lyre.state === 'stopping') {
     throw new UsageError(`the feed ${name} cannot be opened, because the node is stopping`)
   }
+
   names.set(name, undefined)
   const release = () => void names.delete(name)
   try {
     // Loop, because the program may restart the node while start() is awaited.
     do await lyre.start()
     while (lyre.state === 'starting')
+
     const scope = new Scope(lyre)
     names.set(name, scope)
     const opening = open(scope, name, settings, calls, release)
@@ -68,6 +71,7 @@ async function open(
     readOf: (log) => feed?.readOf(log) ?? [],
     onProblem: (problem) => reports.handleStoreProblem(problem),
   })
+
   try {
     const [peers, position] = [
       await PeerStates.load(store, name, authority),

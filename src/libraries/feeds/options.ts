@@ -55,6 +55,7 @@ export function settingsOf(lyre: Lyre, name: string, options: FeedOptions): Feed
       `the name of a feed is a string of 1 to ${NAME_BYTES_MAX} bytes without control characters`,
     )
   }
+
   refuseUnknownOptions('openFeed()', options, {
     schema: true,
     bytesMax: true,
@@ -64,6 +65,7 @@ export function settingsOf(lyre: Lyre, name: string, options: FeedOptions): Feed
     keeper: true,
     memory: true,
   })
+
   const { bytesMax, keepMs, whenFull, syncMs = 0, keeper = false, memory = false } = options
   if (whenFull !== undefined && whenFull !== 'delete' && whenFull !== 'refuse') {
     throw new UsageError(`whenFull is 'delete' or 'refuse', not ${shown(whenFull)}`)
@@ -74,6 +76,7 @@ export function settingsOf(lyre: Lyre, name: string, options: FeedOptions): Feed
     checkNumber('keepMs', keepMs, { min: 1 })
   checkType('keeper', keeper, 'boolean')
   checkType('memory', memory, 'boolean')
+
   if (!memory && lyre.stableId === undefined) {
     throw new UsageError(
       `the feed ${name} needs a state folder: set the option state (--state), or open it with memory: true`,
@@ -85,6 +88,7 @@ export function settingsOf(lyre: Lyre, name: string, options: FeedOptions): Feed
       `a feed needs limits.messageBytesMax of at least ${MESSAGE_BYTES_MIN}, and limits.messageFramesMax of at least ${MESSAGE_FRAMES_MIN}`,
     )
   }
+
   return {
     bytesMax,
     keepMs,
@@ -128,6 +132,7 @@ export function readSettingsOf(lyre: Lyre, options: ReadOptions): ReadSettings {
     idleMs: true,
   } as const
   warnOfUnknownOptions(lyre, 'read()', options, names)
+
   const { from, peek = false, revoked = 'skip', orderWaitMs, idleMs } = options
   checkType('peek', peek, 'boolean')
   if (revoked !== 'show' && revoked !== 'skip') {
@@ -136,6 +141,7 @@ export function readSettingsOf(lyre: Lyre, options: ReadOptions): ReadSettings {
   for (const [name, ms] of Object.entries({ orderWaitMs, idleMs })) {
     if (ms !== undefined && ms !== Number.POSITIVE_INFINITY) checkNumber(name, ms, { min: 0 })
   }
+
   const isArchive = IS_ARCHIVE in options
   const rest = {
     signal: checkSignal(options.signal),
@@ -146,6 +152,7 @@ export function readSettingsOf(lyre: Lyre, options: ReadOptions): ReadSettings {
     orderWaitMs,
     idleMs,
   }
+
   if (from === undefined || from === 'start' || from === 'now') return { ...rest, from }
   if (typeof from === 'string' && ID.test(from)) return { ...rest, from: parseId(from) }
   throw new UsageError(`from (--from) is start, now, or the id of an entry, not ${shown(from)}`)
@@ -159,8 +166,10 @@ export function entryOf(lyre: Lyre, given: unknown, options: AppendOptions): Ent
   if (to !== undefined && (typeof to !== 'string' || to === '' || !fits(to, TEXT_BYTES_MAX))) {
     throw new UsageError(`to is the name of a node: a string of 1 to ${TEXT_BYTES_MAX} bytes`)
   }
+
   const expires = expiresMs !== undefined && expiresMs !== Number.POSITIVE_INFINITY
   if (expires) checkNumber('expiresMs', expiresMs, { min: 1 })
+
   let value: Uint8Array
   try {
     // Drop the first byte, which is the type tag of a live value.
@@ -174,6 +183,7 @@ export function entryOf(lyre: Lyre, given: unknown, options: AppendOptions): Ent
       `an entry of ${value.length} bytes is too large: the limit is ${ENTRY_BYTES_MAX}. Send larger data with lyre/files`,
     )
   }
+
   const isJson = !(isObject(given) && isPlainBytes(given))
   return { value, isJson, to, expiresMs: expires ? Math.round(expiresMs) : undefined }
 }

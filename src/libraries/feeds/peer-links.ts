@@ -91,6 +91,7 @@ export class Links {
     this.#reports = reports
     this.#authority = authority
     this.#handlers = handlers
+
     const { uuid, name, limits } = lyre
     this.#self = {
       uuid,
@@ -101,9 +102,11 @@ export class Links {
       isTransient,
       answersQueries: true,
     }
+
     const capacity = Math.min(limits.messageBytesMax - HEADER_BYTES_MAX, limits.queueBytesMax / 4)
     this.#partBytesMax = Math.max(PART_BYTES_MIN, Math.floor(Math.min(PART_BYTES_MAX, capacity)))
     this.#slowPeers = scope.slowPeers((uuid) => this.#proceed(uuid))
+
     this.#channel = scope.channel(FEED_PREFIX + reports.feed)
     scope.own(() => this.#links.clear())
     scope.on(this.#channel, 'enter', ({ peer }) => this.#enter(peer))
@@ -218,6 +221,7 @@ export class Links {
   #read(peer: Peer, [part]: readonly Uint8Array[]): void {
     const link = this.#links.get(peer.uuid)
     if (link === undefined || part === undefined) return
+
     let message: FeedMessage | undefined
     try {
       const bytes = link.assembler.handlePart(part)
@@ -226,6 +230,7 @@ export class Links {
       if (!(error instanceof WireError)) throw error
       this.#reports.refuse(peer.name, error.message)
     }
+
     message &&= this.#authority.admit(peer, message)
     if (message?.type === 'hello') {
       const {
@@ -247,6 +252,7 @@ export class Links {
       }
       link.partBytes = Math.max(PART_BYTES_MIN, Math.min(this.#partBytesMax, partBytesMax))
     }
+
     if (message && link.member) this.#handlers.message(link.member, message)
   }
 }

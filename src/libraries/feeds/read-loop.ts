@@ -102,6 +102,7 @@ export class Reading {
     if (!peek && (isArchive || from === 'start')) file.age = undefined
     const bookmark = peek ? new Bookmark(file.bookmark.saved) : file.bookmark
     const position = bookmark.use(links.self.key)
+
     this.#bookmark = bookmark
     this.#position = position
     this.#handlers = handlers
@@ -109,18 +110,21 @@ export class Reading {
     this.#idleMs = idleMs
     this.#showsRevoked = revoked === 'show'
     this.#isTail = tailCount !== undefined
+
     this.#withheld = new WithheldEntries(context, {
       isPeek: peek === true,
       isBusy: () => this.pulling.puller.isBusy(clock.uptime()),
       onWithheld: handlers.withheld,
     })
     this.#handledAt = clock.now()
+
     const age = this.#file?.age
     const now = { boot: clock.bootId(), uptime: clock.uptime() }
     this.#callAge = age && from === undefined ? new PositionAge(now) : undefined
     this.#seeking = new Seeking({ bookmark, position, age, clock }, from, () =>
       this.#file?.saveAll(),
     )
+
     this.pulling = new Pulling(context, {
       isKeeper: false,
       orderWaitMs,
@@ -131,11 +135,13 @@ export class Reading {
       anchor: (origin, tip, finished) => position.anchor(origin, tip, finished),
     })
     this.#predecessors = new Predecessors(context, this.pulling)
+
     position.watcher = {
       isPresent: (origin) => this.pulling.puller.isPresent(origin),
       authorOf: authority.rights.hasDevices ? (origin) => authority.authorOf(origin) : undefined,
       onDrop: () => this.#file && context.reports.handleDroppedWriter(),
     }
+
     this.pulling.onHave = (have, { uuid, isTransient }) => {
       this.#unheard.delete(uuid)
       this.#seeking.handleHave(have)
@@ -165,6 +171,7 @@ export class Reading {
       if (unfound !== undefined) this.pulling.end()
     })
     const idleTimer: ResettableTimer = new ResettableTimer(clock, () => this.#checkIdle(idleTimer))
+
     const searching = new AbortController()
     if (this.#seeking.sought !== undefined || Number.isFinite(this.#idleMs)) {
       const group = groupOfChannel(FEED_PREFIX + reports.feed)
@@ -176,6 +183,7 @@ export class Reading {
         idleTimer.set(this.#handledAt + this.#idleMs)
       })
     }
+
     try {
       await this.pulling.run(async (delivery) => {
         let isDone = true
@@ -192,6 +200,7 @@ export class Reading {
       for (const timer of [seekTimer, idleTimer]) timer.close()
       this.#withheld.report()
     }
+
     if (unfound === undefined) return
     const doubt = this.#doubt
     throw new UsageError(
@@ -259,6 +268,7 @@ export class Reading {
     const { origin } = remote.log
     const formerBranchPositions = this.#bookmark.formerBranchPositionsOf(origin)
     const inBulk = await this.#passInBulk(delivery, formerBranchPositions)
+
     // uptime() queries the system each time, so it is called per entry only if the entry can expire.
     const offsetMs = clock.uptime() - clock.now()
     let progress: EarlierProgress | undefined
@@ -270,6 +280,7 @@ export class Reading {
         finishedIn(formerBranchPositions, epochRanges),
         handledIn(formerBranchPositions, epochRanges),
       ]
+
       for (const batch of batches) {
         // This batch predates the start, so mark all lower numbers as finished, even those that no holder has.
         if (isOlder(batch, delivery.arrivedAt, this.#seeking.startAt)) {
@@ -294,6 +305,7 @@ export class Reading {
           // Stop if reading has ended, unless the handler already got these entries in bulk, so that they must be marked as finished.
           if (this.pulling.hasEnded && inBulk === undefined) return true
           if (inBulk === undefined && !this.pulling.counts(delivery)) return false
+
           const number = batch.first + index
           if (rangeAt(remote.finished, number)) continue
           const { to } = entry
@@ -315,10 +327,12 @@ export class Reading {
             if (result !== undefined) await result
             this.#running = undefined
           }
+
           if (given !== undefined) {
             reports.entries.read++
             this.#handledAt = clock.now()
           } else if (isDue) this.#handleUseless(remote, number)
+
           const isForOther = to !== undefined && to !== links.self.name
           if (isForOther) this.#skip(to)
           const wasHandled = to === undefined && rangeAt(handled, number) !== undefined
@@ -328,6 +342,7 @@ export class Reading {
         }
       }
     }
+
     // Save the position now, because saveFeed() can no longer detect repeated entries once somebody moves its files away.
     if (inBulk !== undefined) await this.#file?.save([...inBulk.values()].some(({ to }) => to))
     return true

@@ -64,11 +64,13 @@ export class LineFiles {
         .sort((one, other) => one - other)
     const numbers = numbersOf(`^${this.#prefix}(\\d{8})\\.ndjson$`)
     const markers = numbersOf(`^\\.${this.#prefix}(\\d{8})\\.used$`)
+
     let highest = markers.at(-1) ?? 0
     let repair: (() => Promise<unknown>) | undefined
     for (const number of numbers) {
       const isExpected = number <= highest + 1
       if (!isExpected && (markers.length > 0 || number >= WITHOUT_MARKER_MAX)) continue
+
       const path = this.#pathOf(number)
       const content = await unlessMissing(disk.readFile(path))
       if (content === undefined) continue
@@ -76,6 +78,7 @@ export class LineFiles {
       const [first = ''] = lines
       // Skip the user's files, which start with a complete line in another format. Our own may be empty, torn or damaged.
       if (!this.#ownLine.test(first) && (!isExpected || isWholeLine(first))) continue
+
       highest = Math.max(highest, number)
       const end = content.lastIndexOf(LINE_FEED) + 1
       const isUnended = isWholeLine(lines.at(-1) as string)
@@ -83,6 +86,7 @@ export class LineFiles {
       if (take) for (const line of lines) if (isWholeLine(line)) take(line, number)
       const file = { number, bytes }
       this.#files.push(file)
+
       // Repair and fsync the last file, because a killed process may have left an unsynced line that now counts as saved.
       const mend = async (opened: DiskFile) => {
         if (bytes < content.length) await opened.truncate(bytes)
@@ -91,6 +95,7 @@ export class LineFiles {
       }
       repair = () => unlessMissing(closeAfter(disk.open(path, 'r+'), mend))
     }
+
     await repair?.()
     if (highest > 0) await this.#writeMarker(highest, markers)
   }
@@ -143,15 +148,18 @@ export class LineFiles {
       bytes += length
     }
     if (count === 0) return 0
+
     const content = new Uint8Array(bytes)
     let offset = 0
     for (const line of lines.slice(0, count)) {
       content.set(line, offset)
       offset += line.length
     }
+
     await this.#deleteOldest(bytesMax - bytes)
     const opened = await unlessMissing(this.#disk.open(this.#pathOf(file.number), 'r+'))
     if (opened === undefined) return 0
+
     let isWritten = false
     try {
       if ((await opened.stat()).size !== file.bytes) return 0
@@ -161,6 +169,7 @@ export class LineFiles {
     } finally {
       if (!isWritten) await opened.close().catch(() => {})
     }
+
     file.bytes += bytes
     await this.#recent.add(file.number, opened, file.bytes, content)
     return count

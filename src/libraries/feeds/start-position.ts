@@ -42,6 +42,7 @@ export class Seeking {
     this.#position = position
     this.#clock = clock
     this.#listensUntil = from === 'now' ? uptime + GRACE_MS : 0
+
     if (typeof from === 'object') {
       const found: Sought['found'] = ({ log, epochRanges }, epochRange) => {
         this.sought = undefined
@@ -58,6 +59,7 @@ export class Seeking {
       else bookmark.start = { boot, uptime }
       moved()
     }
+
     const { start } = bookmark
     const holds = start?.boot === boot && start.uptime <= uptime && this.sought === undefined
     this.startAt = holds ? start.uptime : Number.NEGATIVE_INFINITY

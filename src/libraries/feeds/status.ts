@@ -45,6 +45,7 @@ export function statusOf({ store, links, peerStates, reports }: FeedContext): Fe
     keeper: self.isKeeper,
   }
   const entries = logs.reduce((sum, { ranges }) => sum + countOf(ranges), 0)
+
   const { acks, expectedReaders } = peerStates
   const known = new Set([...acks.all].map(({ reader }) => reader))
   const present = new Map<string, { name: string; backlog: number }>()
@@ -55,6 +56,7 @@ export function statusOf({ store, links, peerStates, reports }: FeedContext): Fe
   }
   const keys = new Set(present.keys())
   const readers = new Map([...present, ...acks.backlogs(logs, keys)])
+
   return {
     name: reports.feed,
     roles: ROLES.filter((role) => has[role]),

@@ -86,6 +86,7 @@ export class Destination {
     const { folder, like, series, manifest, overwrite, retryWhileFull } = options
     const inspector = new FolderInspector(store, folder, series, options.memory)
     const entries = [...manifest.files, ...manifest.folders, ...manifest.links]
+
     this.#options = options
     this.#offered = new Set(entries.map(({ name }) => name))
     this.#context = {
@@ -96,6 +97,7 @@ export class Destination {
       failures: new Failures(retryWhileFull),
       overwrite,
     }
+
     this.#tempFiles = new TempFiles(store, inspector, {
       ...options,
       series: options.tempSeries ?? series,
@@ -147,8 +149,10 @@ export class Destination {
     const { retryWhileFull, signal, manifest } = this.#options
     const { inspector, like, attributes, failures } = this.#context
     const settled = new Set(this.#wanted.filter((wanted) => inspector.record.isSettled(wanted)))
+
     await retryWhileFull(() => this.#refuseCaseCollisions())
     await retryWhileFull(() => this.#folders.plan(this.#writable('folder')))
+
     for (const wanted of this.#writable()) {
       const { name, kind } = wanted
       // Record an existing untracked entry with the default mode, so that any other mode counts as the user's choice.
@@ -158,13 +162,16 @@ export class Destination {
       }
       inspector.record.expect(wanted)
     }
+
     // Keep tracking our copies of entries that the publisher left out: the switch moves them here, and a later version may replace them.
     const leftOut = new Set(manifest.leftOut.map(({ name }) => name))
     for (const name of like?.record.names() ?? []) {
       if (like !== undefined && isWithin(name, leftOut)) inspector.record.adopt(like.record, name)
     }
+
     inspector.record.begin(this.#options)
     await retryWhileFull(() => inspector.record.save())
+
     this.#placer.begin(this.#writable('file').filter(({ name }) => this.#isNeeded(name)))
     await this.#folders.open(signal)
     await retryWhileFull(() => this.#tempFiles.begin(attributes))
@@ -172,6 +179,7 @@ export class Destination {
       const file = this.#fileAt(index)
       return failures.attempt(file.wanted.name, () => this.#prepare(file, settled.has(file.wanted)))
     })
+
     const needless = PieceSet.from(this.held.bits, this.pieces.count)
     for (const [index, { name }] of manifest.files.entries()) {
       const [first, end] = failures.has(name) ? this.pieces.rangeOf(index) : [0, 0]
@@ -292,6 +300,7 @@ export class Destination {
         readBytes += bytes
         this.#handleFound(bytes)
       }
+
       const found = await inspector
         .compare(wanted, { overwrite, onRead })
         .catch((error: unknown) => {
@@ -302,6 +311,7 @@ export class Destination {
       if (found.verdict !== 'same' || findings === this.#earlier) this.#foundBytes -= readBytes
       if (found.verdict !== 'free') findings.set(wanted.name, found)
     })
+
     const blocked = [...findings].filter(([, { verdict }]) => verdict === 'blocked')
     if (blocked.length === 0) return
     throw inTheWay(

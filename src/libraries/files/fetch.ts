@@ -115,6 +115,7 @@ export class Fetch implements Holding {
     const scope = this.#scope
     const { pieces } = this.destination
     const announceTimer = scope.timer(() => this.#hub.announce(this))
+
     // Cache the number of holders and recount it only on a change, because progress is reported for every piece.
     let holders = 0
     const countHolders = () => {
@@ -130,6 +131,7 @@ export class Fetch implements Holding {
         isChecking: false,
       })
     }
+
     const cancel = () => scope.end()
     const handleHolders = (key: string) => {
       if (key !== this.key) return
@@ -139,11 +141,13 @@ export class Fetch implements Holding {
     scope.own(this.#hub.watch(handleHolders))
     this.#hub.add(this)
     countHolders()
+
     const needless = await this.destination.begin()
     for (let piece = 0; piece < pieces.count; piece++) {
       if (this.held.has(piece)) this.#heldBytes += pieces.bytesOf(piece)
     }
     this.#report()
+
     const write = async (piece: number, bytes: Uint8Array) => {
       await this.destination.write(piece, bytes)
       this.#heldBytes += bytes.length
@@ -152,6 +156,7 @@ export class Fetch implements Holding {
     const what = { id: this.id, isManifest: false, pieces, held: needless }
     const version = { version: this.value, signal }
     await this.#hub.fetch(this.key, version, { ...what, hash: this.#disk.hash, write, cancel })
+
     await this.destination.end()
     this.#isOnDisk = true
     // Announce completion at once, because the program may stop its node now.

@@ -102,8 +102,10 @@ export class FileReader {
     const { hub, hash, key } = this.#subject
     const { name, place: own, from, contents } = batch
     const changed = (): Error => new OfferEndedError(`${name} has changed`)
+
     const place = await this.#find(version, name, signal)
     if (place === undefined || place.count < from + contents.length) throw changed()
+
     const { pieces } = place
     const first = place.first + from
     const write = async (piece: number, bytes: Uint8Array): Promise<void> => {
@@ -115,6 +117,7 @@ export class FileReader {
       if (!isSame) throw changed()
       contents[piece - first] = content
     }
+
     const holding = hub.holding(key, version.value.id)
     await Promise.all(
       contents.map(async (content, index) => {
@@ -125,6 +128,7 @@ export class FileReader {
       }),
     )
     if (!contents.includes(undefined)) return
+
     const held = new PieceSet(pieces.count)
     for (let piece = 0; piece < pieces.count; piece++) {
       if (piece < first || piece >= first + contents.length || contents[piece - first]) {

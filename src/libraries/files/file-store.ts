@@ -72,10 +72,12 @@ export function createStore(disk: Disk, hash: FileStore['hash']): FileStore {
       await file.write(content, 0, content.length, offset)
     })
   }
+
   const sync = (path: string) =>
     disk.sync(path).catch((error) => {
       if (!isMissing(error)) throw error
     })
+
   return {
     disk,
     hash,

@@ -106,19 +106,23 @@ export class FilesHub {
     this.#channel = scope.channel(FILES_CHANNEL)
     this.#outbox = new FileOutbox(lyre.clock, this.#channel)
     this.#check()
+
     this.#metrics = new FileMetrics(lyre, () => this.#holdings.values())
     this.#uploads = new Uploads(lyre, this.#outbox, this.#metrics, (uuid, id) =>
       this.#find(uuid, id),
     )
+
     scope.on(this.#channel, 'enter', ({ peer }) => this.#updateTransfers(peer.uuid))
     scope.on(this.#channel, 'exit', ({ peer }) => {
       this.#uploads.handleExit(peer.uuid)
       this.#updateTransfers(peer.uuid)
     })
     scope.on(this.#channel, 'message', ({ peer, content }) => this.#read(peer.uuid, content))
+
     scope.own(lyre.want(OFFERS_SUBSCRIPTION))
     scope.on(lyre, 'value', ({ peer, key, value }) => this.#handleValue(peer, key, value))
     for (const { peer, key, value } of knownValues(lyre)) this.#handleValue(peer, key, value)
+
     if (!this.signatures.rights.hasDevices) return
     scope.own(this.signatures.rights.watch(() => this.reconsider()))
     // Announce the offers again after a start, because a node cannot sign them before its first start.
@@ -371,13 +375,16 @@ export class FilesHub {
         warnOfOffer(this.#scope, `${piece} arrived damaged, and is requested again`)
       },
     }
+
     const text = `no piece of ${version.name} arrives: start its publisher, or a peer that has it`
     const progress = this.#scope.progress({ code: 'fetch-stuck', subject: version.name, text })
     const transfer = new Transfer(this.lyre, peers, options, progress)
     const unlisten = onAbort(signal, () => transfer.fail(signal.reason))
+
     this.#transfers.set(transfer, { key, version })
     this.#checkVersion(transfer)
     for (const { peer } of this.holders(key, version.id)) this.#updateHolder(transfer, peer.uuid)
+
     try {
       await progress.watch(transfer.done)
     } finally {

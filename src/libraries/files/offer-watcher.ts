@@ -42,6 +42,7 @@ export function watchOffers(
     const found = groupOfOffer(key) ?? ''
     return group === PRIVATE ? pairOf(found)?.to === lyre.uuid : found === group
   }
+
   const scope = Scope.overRestarts(lyre)
   /** The last version of each offer that the handler got. */
   const known = new RecentMap<string, string>(KNOWN_MAX)
@@ -51,6 +52,7 @@ export function watchOffers(
   /** Identifies a version. Each deploy of the same files counts as a new one, and with an enforced device list, so does each signer. */
   const nameOf = ({ id, release, signed }: OfferValue): string =>
     id + (release?.mark ?? '') + (hub.signatures.isEnforced ? signed?.signer : '')
+
   const showRefusal = (key: string): void => {
     const refused = hub.refused(key).map(({ value }) => value)
     // Forget a refused version, so that the handler gets it again if its signer is granted the right.
@@ -60,6 +62,7 @@ export function watchOffers(
       const present = hub.signatures.presentKey(key, one.name)
       return hub.holders(present, one.id).length === 0 && hub.own(present)?.id !== one.id
     })
+
     const text = value && hub.refusal(key, value)
     if (text === refusals.get(key)) return
     if (value === undefined || text === undefined) {
@@ -67,12 +70,14 @@ export function watchOffers(
       scope.clear('forbidden', key)
       return
     }
+
     refusals.set(key, text)
     scope.note('forbidden', text, { subject: value.name, topic: key })
     // Report the refusal to the publisher, which does not know the device list if it has no device key.
     if (hub.signatures.presentKey(key, value.name) === key || !value.source) return
     fleetOf(lyre).announce(key, { state: 'failed', id: value.id, reason: text, isFinal: true })
   }
+
   const handle = async (key: string, value: OfferValue) => {
     const offer = new Offer(disk, hub, { key, value })
     const stopsBefore = stopCount
@@ -87,6 +92,7 @@ export function watchOffers(
         checkOffer(key)
         return
       }
+
       const text = `${offer.name}: ${error instanceof Error ? error.message : String(error)}`
       // If nobody listens for warnings, rethrow, so that the program ends as with any unhandled error.
       if (!lyre.emit('warning', { type: 'warning', code: 'offer-failed', text, causes: [] })) {
@@ -94,6 +100,7 @@ export function watchOffers(
       }
     }
   }
+
   const checkOffer = (key: string) => {
     if (scope.isClosed || lyre.state !== 'started' || !isWatched(key)) return
     showRefusal(key)
@@ -101,11 +108,13 @@ export function watchOffers(
     const own = hub.own(key)
     if (newest === undefined || known.get(key) === nameOf(newest)) return
     if (own !== undefined && !hub.holding(key, own.id)?.isKept && !isNewer(newest, own)) return
+
     known.set(key, nameOf(newest))
     // Called only for its warning: it reports an offer that will be refused once the list of devices is enforced.
     hub.refusal(key, newest)
     void handle(key, newest)
   }
+
   scope.own(hub.watch(checkOffer))
   // Deferred, so that offers() or start() returns before the handler is called.
   const checkAllOffers = () =>
@@ -115,5 +124,6 @@ export function watchOffers(
   scope.on(lyre, 'stop', () => stopCount++)
   scope.on(lyre, 'start', checkAllOffers)
   checkAllOffers()
+
   return closable(() => scope.close())
 }

@@ -150,10 +150,12 @@ export class Offer {
     this.from = value.from
     this.files = value.files
     this.bytes = value.bytes
+
     this.#disk = disk
     this.#hub = hub
     this.#key = key
     this.#version = value
+
     const own: OfferInternals & { version: OfferValue } = {
       key,
       version: value,
@@ -224,6 +226,7 @@ export class Offer {
     const { signal, start = 0 } = options
     checkSignal(signal)?.throwIfAborted()
     checkInteger('start', start, { min: 0 })
+
     const reader = this.#readerOf()
     const scope = Scope.overRestarts(this.#hub.lyre, signal)
     const begin = (piece: number): Promise<Uint8Array[]> => {
@@ -234,6 +237,7 @@ export class Offer {
       batch.catch(() => {})
       return batch
     }
+
     let piece = Math.floor(start / PIECE_BYTES)
     let skipped = start % PIECE_BYTES
     try {
@@ -331,6 +335,7 @@ export class Offer {
         `${this.name} has ${total} bytes, and the limit is ${bytesMax}: set bytesMax (--max)`,
       )
     }
+
     const { encoded, decoded } = await this.#load(signal)
     const holders = this.peers.length
     const { rights } = this.#hub.signatures
@@ -362,10 +367,12 @@ export class Offer {
           isChecking: true,
         }),
     }
+
     const { turn: _, ...version } = this.#version
     const what = { key: this.#key, version, manifest: encoded, where }
     const fetch = new Fetch(this.#disk, this.#hub, what)
     const { destination } = fetch
+
     const release = this.#hub.claim(destination, this.#key)
     try {
       await destination.check()
@@ -375,6 +382,7 @@ export class Offer {
     } finally {
       release()
     }
+
     const { paths } = destination
     return decoded.files.map(({ bytes }, index) => ({ path: paths[index] ?? '', bytes }))
   }

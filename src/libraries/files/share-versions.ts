@@ -187,6 +187,7 @@ export class ShareVersions {
       failure = error
       return new Map()
     })
+
     this.#hasMissedChange = false
     for (const name of differences(this.#seen, listing)) {
       const version = listing.get(name)?.version ?? GONE
@@ -196,6 +197,7 @@ export class ShareVersions {
       this.#changes.handleSizes(name, former?.bytes ?? 0, later?.bytes ?? 0)
     }
     this.#seen = listing
+
     this.#warnOfWatching()
     if (!this.#changes.handleScan(begunAt)) return
     const stable = this.#stableListing()
@@ -204,12 +206,14 @@ export class ShareVersions {
       this.#offered = stable
       throw failure
     }
+
     const reading = await this.#sources.read(stable, { signal })
     const now = this.#clock.now()
     if (reading.changed.length > 0 && !this.#changes.isOverdue(now)) {
       for (const { name } of reading.changed) this.#changes.handleChange(name, '', now)
       return
     }
+
     this.#changes.handleOffered()
     this.#handlers.onVersion(this.#makeSnapshot(reading))
   }

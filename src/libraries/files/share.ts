@@ -100,12 +100,14 @@ export class Share {
     if (isOn(options.once) && isOn(options.mayBeEmpty)) {
       throw new UsageError('an offer with `once` cannot wait for files: leave out mayBeEmpty')
     }
+
     const scope = Scope.overRestarts(lyre)
     scope.own(() => this.#holding && this.#hub.remove(this.#holding))
     this.#scope = scope
     this.#disk = disk
     this.#hub = filesOf(lyre)
     this.group = group
+
     this.#fleet = new FleetView(this.#hub, () => {
       const [holding, { id, name, holders }] = [this.#holding, this]
       return holding && id !== undefined
@@ -116,6 +118,7 @@ export class Share {
       holding: () => this.#holding,
       replace: (holding) => this.#replace(holding),
     })
+
     this.#tree = new SourceTree(disk, paths, options.exclude)
     this.#versions = new ShareVersions(scope, disk, this.#tree, {
       onVersion: (snapshot) => this.#offer(snapshot),
@@ -201,6 +204,7 @@ export class Share {
       const refusal = this.#checkRight()
       // Throw only if the node is started. Before that, its device list may be outdated until its first peer updates it.
       if (refusal !== undefined && this.#hub.lyre.state === 'started') throw new UsageError(refusal)
+
       // If the files come later, so may those that a pattern is meant for.
       for (const warning of this.#tree.patternWarnings(() => isOn(this.#options.mayBeEmpty)))
         emitOfferWarning(this.#scope, `${this.#name}: ${warning}`)
@@ -210,6 +214,7 @@ export class Share {
       this.close()
       throw error
     }
+
     this.#series.open()
     this.#scope.own(this.#hub.watch((key) => this.#handleHolders(key)))
     this.#scope.own(this.#hub.signatures.rights.watch(() => this.#handleList()))
@@ -264,6 +269,7 @@ export class Share {
   #offer(snapshot: Snapshot): void {
     if (this.#isReplaced) this.close()
     if (this.#scope.isClosed) return
+
     const { manifest, version } = snapshot
     const former = this.#snapshot
     const name = this.#name
@@ -271,9 +277,11 @@ export class Share {
     // Use the new snapshot even if the id is the same, because a file can change in ways that a manifest does not show.
     this.#snapshot = snapshot
     if (version.id === this.#value?.id) return
+
     const now = { at: clock.wall(), source: true, held: version.pieces, full: false }
     const key = this.#series.key(this.group, name, version.id)
     const value = { ...version, name, from: from.slice(0, TITLE_LENGTH_MAX), ...now }
+
     const own = this.#holding?.key === key ? this.#holding.value : undefined
     const { signatures } = this.#hub
     const earlier = [own, this.#hub.own(key)]
@@ -281,6 +289,7 @@ export class Share {
       .filter(
         ({ signed }) => !signatures.isEnforced || !signed || signatures.mayExceed(name, signed),
       )
+
     const holding: Holding = {
       key,
       manifest,
@@ -292,10 +301,12 @@ export class Share {
         ...(this.#versionOrder?.successor ? rivalsOf(this.#hub, key, false) : []),
       ]),
     }
+
     this.#versionOrder = new VersionOrder(this.#hub)
     this.#replace(holding)
     this.#warned.clear()
     this.#supersedePeers()
+
     if (former !== undefined) this.#warnOfOmissions(former)
     for (const folder of snapshot.emptyFolders) {
       if (former?.emptyFolders.includes(folder)) continue

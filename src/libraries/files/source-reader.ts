@@ -107,6 +107,7 @@ export class Sources {
       onProgress?.({ ...progress })
     }
     report(0)
+
     const reads = new Map<string, Read>()
     let freeBytes = files.length < KEPT.filesMin ? 0 : KEPT.bytesMax
     const unread = files.filter((file) => {
@@ -115,6 +116,7 @@ export class Sources {
       freeBytes -= known?.content?.length ?? 0
       return known === undefined
     })
+
     const entries = new Map(listing)
     const changed: SourceEntry[] = []
     let isProvisional = false
@@ -128,12 +130,14 @@ export class Sources {
       isProvisional ||= TRANSIENT_CODES.includes(codeOf(result?.error))
       entries.set(file.name, leaveOut(file, hasChanged ? UNSTABLE : reasonOf(result.error)))
     }
+
     await forEachAtOnce(
       unread.filter(({ bytes }) => bytes <= PIECE_BYTES),
       read,
     )
     // Read large files one at a time, because a hard disk is slow if it reads several at once.
     for (const file of unread) if (file.bytes > PIECE_BYTES) await read(file)
+
     this.#reads = reads
     return { entries: [...entries.values()], changed, isProvisional }
   }
@@ -148,6 +152,7 @@ export class Sources {
       hasModes || isScript ? { mode, modifiedAt } : { modifiedAt }
     const sorted = [...entries].sort((one, other) => (one.name < other.name ? -1 : 1))
     const all = (kind: SourceEntry['kind']) => sorted.filter((entry) => entry.kind === kind)
+
     const { plain, others } = sortOutPlain(all('file'))
     const files = [...plain, ...others]
     const folders = all('folder').map((one) => ({ name: one.name, ...attributesOf(one) }))
@@ -159,6 +164,7 @@ export class Sources {
     const unread = all('other').map(({ name, reason = '' }) => {
       return { name: cut(name, NAME_BYTES_MAX), reason }
     })
+
     const reads = files.map((file) => this.#reads.get(keyOf(file)) as Read)
     const hashes = concatenate(reads.map((one) => one.hashes))
     const manifest: Manifest = {
@@ -169,6 +175,7 @@ export class Sources {
       leftOut: [...unread, ...leaving],
     }
     checkContent(manifest)
+
     const emptyFolders = emptyTopsOf(sorted)
     const spared = emptyFolders.map((name) => ({ name, reason: MAYBE_UNMOUNTED }))
     const encoded = encodeManifest(
@@ -178,6 +185,7 @@ export class Sources {
     if (encoded.length > MANIFEST_BYTES_MAX || manifest.leftOut.length > FILES_MAX) {
       throw new UsageError('these files are too many or too large: share them in several offers')
     }
+
     const idOf = (bytes: Uint8Array) => bytesToId(this.#store.hash(bytes))
     const plainVersion = { id: idOf(plainManifestIn(encoded)), ...sizeOf(plain) }
     return {

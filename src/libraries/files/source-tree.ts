@@ -96,12 +96,14 @@ export class SourceTree {
     const counts = { file: 0, folder: 0, link: 0, other: 0 }
     let places: (Place | SourceEntry)[] = await this.#tops(hooks)
     this.#renewRules()
+
     while (places.length > 0) {
       const inner: typeof places = []
       await forEachAtOnce(places, async (place) => {
         hooks.signal?.throwIfAborted()
         const entry = 'kind' in place ? place : await this.#visit(place, inner, hooks)
         if (entry === undefined) return
+
         const other = listing.get(entry.name)
         if (other !== undefined && (other.kind !== 'folder' || entry.kind !== 'folder')) {
           throw new UsageError(`${other.path} and ${entry.path} need the same place: rename one`)
@@ -110,11 +112,13 @@ export class SourceTree {
           const kind = entry.kind === 'other' ? 'unreadable file' : entry.kind
           throw new UsageError(`an offer has at most ${FILES_MAX} ${kind}s`)
         }
+
         // When two folders with the same name are merged, keep the lower path, so that every scan picks the same one.
         if (other === undefined || entry.path < other.path) listing.set(entry.name, entry)
       })
       places = inner
     }
+
     return listing
   }
 
@@ -212,17 +216,20 @@ export class SourceTree {
   async #visit(place: Place, inner: Place[], hooks: ScanHooks): Promise<SourceEntry | undefined> {
     const { name, path } = place
     const store = this.#store
+
     let found: StoreEntry | undefined
     try {
       found = await store.stat(path)
       if (found === undefined) return undefined
       const { kind, bytes, mode, modifiedAt, version, isLinked } = found
       if (this.isExcluded(name, kind === 'folder')) return void hooks.onExcluded(name)
+
       const entry = { name, path, kind, bytes, mode, modifiedAt, version, isLinked }
       const reason = kind === 'other' ? 'it is a device, socket or pipe' : flawOf(name, 'name')
       if (reason !== undefined) return leaveOut(place, reason, version)
       if (kind === 'link') return await this.#readLink(entry)
       if (kind === 'file') return entry
+
       hooks.onFolder(entry)
       for (const one of await store.list(path)) {
         const inside = `${name}/${one}`

@@ -59,15 +59,18 @@ export class SourceEvents {
     const watchers = new Map<string, () => void>()
     const folders = new Set<string>()
     const parents = new Set<string>()
+
     this.#watchers = watchers
     this.#failure = undefined
     this.#reportCount = 0
     this.#tops.clear()
+
     const watch = (key: string, path: string, callback: (inner: string | undefined) => void) => {
       const end = former.get(key) ?? this.#watch(path, callback)
       former.delete(key)
       if (end !== undefined) watchers.set(key, end)
     }
+
     try {
       return await scan({
         onFolder: ({ name, path, version }) => {

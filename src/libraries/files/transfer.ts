@@ -139,6 +139,7 @@ export class Transfer {
         this.#peers.send(next.uuid, { type: next.type, id, piece })
       }
     }
+
     // Only ever move the timer earlier: each message postpones the timeout, and a timer that fires early does no harm.
     this.#timer.by(this.#fetcher.pollTimeout())
   }

@@ -137,11 +137,13 @@ export class Uploads {
     const size = content.length
     const value = this.#find(uuid, id)?.value
     const isBundled = size <= BUNDLED_BYTES_MAX && value?.id === id && value.plain !== undefined
+
     for (let offset = 0; offset < content.length; offset += PART_BYTES) {
       // Wait while the connection is congested, so that other messages to this peer go first.
       if (this.#lyre.congested({ peer: uuid })) await this.#lyre.drained({ peer: uuid })
       // Do not create state for a peer that has exited, because nothing would remove it.
       if (!isWanted()) return
+
       const traffic = this.#trafficWith(uuid)
       const part = content.subarray(offset, offset + PART_BYTES)
       while (isWanted() && !traffic.sendWindow.hasCapacityFor(part.length)) {
@@ -150,10 +152,12 @@ export class Uploads {
         })
       }
       if (!isWanted()) return
+
       traffic.sendWindow.handleSent(part.length, this.#lyre.clock.now())
       this.#metrics.bytes.out += part.length
       const isLast = offset + part.length === size && piece !== MANIFEST_PIECE
       traffic.ackCallbacks.push(() => isLast && this.#find(uuid, id)?.release(content))
+
       const message = { type: 'part', id, piece, offset, size, content: part } as const
       if (isBundled) this.#outbox.bundle(uuid, message)
       else this.#outbox.send(uuid, message)

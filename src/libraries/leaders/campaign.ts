@@ -93,6 +93,7 @@ export class Campaign implements RoleContender {
     const earlier = overdue.get(name)
     if (earlier !== undefined) await this.#waitForWork(earlier)
     if (signal.aborted) return undefined
+
     const successors = new Set<() => void>()
     this.#scope.own(this.#role.attach(this))
     this.#scope.own(() => this.#activeTerm && overdue.set(name, successors))
@@ -100,6 +101,7 @@ export class Campaign implements RoleContender {
       this.#wake?.()
       this.#activeTerm?.ending.abort(signal.reason)
     })
+
     try {
       while (!signal.aborted) {
         await this.#nextTerm()
@@ -146,10 +148,12 @@ export class Campaign implements RoleContender {
       activeAt: this.#clock.uptime(),
       isLost: false,
     }
+
     const leadership = this.#leadershipOf(activeTerm)
     const { signal, isLeader } = leadership
     // Work may see that the lease has run out before the timer does.
     const isCutShort = () => signal.aborted || !isLeader()
+
     this.#activeTerm = activeTerm
     this.termCount++
     try {

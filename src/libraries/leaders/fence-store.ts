@@ -82,11 +82,13 @@ export class FenceStore {
         this.#failure = error
         reject(error)
       }
+
       const cancel = this.#scope.after(DISK_MS, () => {
         const text = `the disk has not answered the fence of ${role} for ${DISK_MS / 1_000} s: check the disk`
         this.#scope.note('vote-stuck', text, { subject: role })
         fail(new TimeoutError(text))
       })
+
       const release = this.#scope.own(resolve)
       const end = (error?: Error) => {
         cancel()
@@ -97,6 +99,7 @@ export class FenceStore {
         release()
         if (error !== undefined || this.#saved < this.#wanted) this.#retry.within(RETRY_MS)
       }
+
       this.#answered = this.#answered.then(() => this.#write()).then(() => end(), end)
     })
   }

@@ -105,12 +105,14 @@ export class Role {
     this.#after = after
     this.#outlookTracker = new OutlookTracker(config)
     this.#vacancy = new Vacancy(scope, name, config)
+
     scope.own(() => this.#memberTable.publish(name, undefined))
     this.#channel = scope.channel(ROLE_PREFIX + name)
     this.publish()
     this.#census = this.#count()
     this.#followList()
     this.#channel.on('message', (event) => this.#read(event))
+
     const warnings = new RoleWarnings(scope, name, config)
     const check = scope.timer(() => {
       check.within(CHECK_MS)
@@ -128,7 +130,9 @@ export class Role {
       })
     })
     check.within(CHECK_MS)
+
     scope.addMetrics(() => this.#samples())
+
     const recount = () => {
       this.#census = this.#count()
       if (this.outlook.term > this.#publishedTerm) this.publish()

@@ -54,6 +54,7 @@ export class RoleWarnings {
     const { lyre } = this.#scope
     const now = lyre.clock.now()
     this.#missingAts = new Map(missing.map((name) => [name, this.#missingAts.get(name) ?? now]))
+
     const hasCrashed = (name: string): boolean =>
       lyre.problems().some(({ code, subject }) => code === 'peer-missing' && subject === name)
     const absent = [...this.#missingAts].flatMap(([name, at]) =>
@@ -64,6 +65,7 @@ export class RoleWarnings {
       this.#scope.clear('voter-absent')
       return
     }
+
     const lower = absent.map((name) => name.toLowerCase())
     const like = [lyre, ...lyre.peers()].find(
       ({ name }) => lower.includes(name.toLowerCase()) && !absent.includes(name),
@@ -101,13 +103,16 @@ export class RoleWarnings {
         `${text}; they do not vote for each other, and only one side may lead: give all nodes the same`,
       ]
     }
+
     for (const name of doubled) {
       const text = `several voters of ${role} have the name ${name}, so their votes do not count`
       yield ['voters-differ', `${text}: give each node its own name`]
     }
+
     const own = this.#scope.lyre.name
     if (isStarting)
       yield ['vote-unsaved', `${own} does not vote for ${role} until its disk answers`]
+
     const absent = [...missing.filter((name) => !isStarting || name !== own), ...doubled].sort()
     if (absent.length > 0 && config.voters.length - absent.length < majorityOf(config)) {
       const text = `${role} can have no leader, because it needs ${majorityOf(config)} of ${config.voters.length} voters`

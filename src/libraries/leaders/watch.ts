@@ -38,11 +38,13 @@ export function watchLeader(
   checkNode(lyre, 'watchLeader()')
   checkRole(role)
   if (typeof listener !== 'function') throw new UsageError('watchLeader() takes a function')
+
   const memberTable = memberTableOf(lyre)
   const scope = Scope.overRestarts(lyre)
   /** The superseded term of each node. Ignored, because a leader that has lost power still appears to claim its term. */
   let ended = new Map<Uuid, number>()
   let reported: Member | undefined
+
   const check = () => {
     const claimants = memberTable.members(role).filter(({ leads }) => leads > 0)
     const leader = leaderAmong(claimants.filter(({ uuid, leads }) => ended.get(uuid) !== leads))
@@ -52,6 +54,7 @@ export function watchLeader(
     reported = leader
     listener(leader && leaderOf(leader))
   }
+
   scope.own(memberTable.watch(role, () => scope.defer(check)))
   scope.defer(check)
   return subscription(() => scope.close())

@@ -69,6 +69,7 @@ export class MapConfirmations {
   ): Promise<void> {
     let round: Round | undefined
     let isOver = false
+
     const begin = () => {
       if (isOver) return
       const names = namesOf()
@@ -84,6 +85,7 @@ export class MapConfirmations {
       this.ask()
       this.#waiters.settle()
     }
+
     try {
       const waiting = this.#waiters.wait(limits, {
         poll: () => (round !== undefined && this.#isDone(round)) || undefined,

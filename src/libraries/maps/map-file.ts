@@ -125,17 +125,20 @@ export class MapFile {
   /** Appends the changed entries. @returns false if the file is missing, or its size was changed by somebody else. */
   async #extend({ reading, changed }: Batch): Promise<boolean> {
     if (this.#end === undefined) return false
+
     const { disk } = this.#lyre
     const { path, bytes, tailBytes = 0 } = this.#end
     const offset = bytes - tailBytes
     const records = encodeBatch(this.#name, offset, reading, changed)
     const seal = encodeSeal(this.#name, offset + records.length)
+
     try {
       // The process that made the file may have died before it fsynced the directory.
       if (!this.#isFolderSynced) await disk.sync(disk.path.dirname(path))
       this.#isFolderSynced = true
       return await closeAfter(disk.open(path, 'r+'), async (file) => {
         if ((await file.stat()).size !== bytes) return false
+
         this.#end = { path, bytes: offset }
         try {
           if (tailBytes > 0) await file.truncate(offset)

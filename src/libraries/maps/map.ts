@@ -70,6 +70,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
     this.name = name
     this.#context = context
     this.#settings = settings
+
     const { isHolder, findMs } = settings
     const random = () => lyre.random()
     const peerCount = () => peersOf(lyre, name).length
@@ -80,11 +81,13 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
       event: (event, from) => this.#handleEvent(event, from),
       settled: () => this.#handleSettled(),
     })
+
     const timer = (callback: () => void) => new ResettableTimer(lyre.clock, callback)
     // Schedule an empty callback, because the simulator resumes code that awaits a promise only after a clock callback.
     const woke = () => lyre.clock.defer(() => {})
     this.#waiters = new Waiters({ now: () => lyre.clock.now(), timer }, woke)
     const confirmations = new MapConfirmations(context, replica, exchange, this.#waiters)
+
     this.#aheadTimer = scope.timer(() => this.#setAhead(true))
     this.#replica = replica
     this.#exchange = exchange
@@ -93,6 +96,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
     this.#view = view
     this.#edits = new Edits(context, view, settings.validators)
     this.#checks = new Checks(replica, exchange, this.#waiters)
+
     scope.own(() => {
       this.#waiters.reject(`the map ${name} was closed before other nodes answered`)
       return this.#writes.idle()

@@ -30,23 +30,27 @@ export async function openMapWith(
 ): Promise<SharedMap> {
   const settings = settingsOf(lyre, name, options)
   const { signal } = settings
+
   const scopes = scopesOf(lyre)
   // Wait for a closed map of the same name, which may still be writing its file.
   if (scopes.get(name)?.isClosed) await scopes.get(name)?.undone()
   signal?.throwIfAborted()
   const stopping = () => new UsageError(`the map ${name} cannot be opened, because the node stops`)
   if (lyre.state === 'stopping') throw stopping()
+
   // Loop, because the program may restart the node while start() is awaited.
   do await lyre.start()
   while (lyre.state === 'starting')
   if (scopes.get(name)?.isClosed === false) {
     throw new UsageError(`the map ${name} is open on this node: share it, or close() it first`)
   }
+
   const scope = new Scope(lyre)
   scopes.set(name, scope)
   const forget = () => scopes.get(name) === scope && scopes.delete(name)
   scope.own(() => void scope.undone().then(forget))
   const unlisten = onAbort(signal, () => scope.close())
+
   try {
     signal?.throwIfAborted()
     if (lyre.state !== 'started') throw stopping()
@@ -74,6 +78,7 @@ async function load(
   const { lyre } = scope
   const reports = new Reports(scope, name)
   const earlyChannel = new EarlyChannel(scope, name)
+
   const file = settings.isHolder ? new MapFile(lyre, name) : undefined
   const claim = (path: string): Promise<void> =>
     new MapFolder(lyre.disk, hash, path, name).claim(scope, reports)
@@ -83,6 +88,7 @@ async function load(
     if (count % SLICE_RECORDS === 0) await endSlice(scope)
   }
   if (log?.isWhole === false) file?.abandon(log.tailBytes)
+
   const authority = new Authority(lyre, name, hash)
   const clock = new MapClock(lyre.clock, log?.reading)
   const table = new Table(hash, authority)
@@ -92,6 +98,7 @@ async function load(
     if ((index + 1) % SLICE_RECORDS === 0) await endSlice(scope)
   }
   if (log !== undefined && log.damageCount > 0) reports.handleDamage(log.damageCount)
+
   const run = toHex(lyre.randomBytes(RUN_BYTES))
   const pendingWrites = new PendingWrites(table, run, (digest) => authority.sign(digest))
   return new OpenMap(

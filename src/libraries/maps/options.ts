@@ -55,6 +55,7 @@ export function settingsOf(
       `the name of a map has 1 to ${NAME_BYTES_MAX} bytes without /, * and control characters, not ${shown(name)}`,
     )
   }
+
   refuseUnknownOptions('openMap()', options, {
     keys: true,
     schema: true,
@@ -69,6 +70,7 @@ export function settingsOf(
       "openMap() takes keys or schema: name the validator of all other keys '*' in keys",
     )
   }
+
   checkType('memory', memory, 'boolean')
   if (!memory && lyre.stableId === undefined) {
     throw new UsageError(
@@ -86,6 +88,7 @@ export function settingsOf(
       'defaults needs validators: add keys, such as { limit: z.number().default(20) }',
     )
   }
+
   return {
     validators,
     defaults: defaults && validators ? new Defaults(validators) : undefined,

@@ -29,6 +29,7 @@ export class Checks {
       const holders = replica.holders().map((partner) => {
         return { partner, node: this.#exchange.nameOf(partner.uuid) }
       })
+
       let asked = holders.flatMap(({ partner }) => (partner.canCheck ? partner : []))
       for (const piece of piecesOf(proposals, ({ key, data }) => key.length + data.length)) {
         const uuids = asked.map(({ uuid }) => uuid)
@@ -38,6 +39,7 @@ export class Checks {
         )
         asked = asked.filter(({ verdict }) => verdict === 'accepted')
       }
+
       const refusals = holders.flatMap(({ partner: { verdict }, node }): MapRefusal[] =>
         typeof verdict === 'object' ? [{ node, ...verdict }] : [],
       )

@@ -57,9 +57,11 @@ export class Saver {
     const [keys, mustReplace] = [this.#unsaved, this.#hasObsoleteWinner]
     const isIdle =
       own.length + keys.size === 0 && this.isSaved && this.#retryMs === 0 && !table.canExpire
+
     this.#unsaved = new Set()
     this.#hasObsoleteWinner = false
     this.#timer.clear()
+
     try {
       const saving = this.#file.save({
         mustReplace,
@@ -78,6 +80,7 @@ export class Saver {
       reports.handleUnwritten(error)
       throw error
     }
+
     this.#retryMs = 0
     this.#savedCount = changeCount
     reports.handleWritten()

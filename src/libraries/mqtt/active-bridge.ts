@@ -50,28 +50,33 @@ export async function runAsActive(
   let workedAt = clock.now()
   let retryMs = RETRY_MS.first
   let size: SizeLimit | undefined
+
   while (!signal.aborted) {
     const opened = await openConnection(context, 'bridge', signal, size)
     const openedAt = clock.now()
     const ending = 'kind' in opened ? opened : await runSession(context, handlers, opened, signal)
     if (signal.aborted) return
+
     // If the broker allows one connection per user, a size probe can end our connection. In that case, finish probing before reconnecting.
     size = 'kind' in opened || !opened.size.isMeasuring ? undefined : opened.size
     const failure = size === undefined ? ending : lossInTrial(context.broker)
     const hasLasted = clock.now() - openedAt >= PATIENCE_MS && !('kind' in opened)
     handlers.handleFailure(failure)
     await size?.measureAll()
+
     const isEvicted =
       failure.kind === 'evicted' || (!('kind' in opened) && (await isTakenOver(context, signal)))
     if (isEvicted) {
       if (failure.kind !== 'evicted') handlers.handleFailure(evictionOf(context.broker))
       await backOff(context, signal)
     }
+
     if (isEvicted || hasLasted) {
       workedAt = clock.now()
       retryMs = RETRY_MS.first
     }
     if (clock.now() - workedAt >= PATIENCE_MS && handlers.hasStandby()) return
+
     // Add jitter, because many sites lose their broker at the same moment.
     await pause(clock, retryMs * (1 - lyre.random() / 2), signal)
     retryMs = Math.min(2 * retryMs, RETRY_MS.max)
@@ -87,17 +92,20 @@ function runSession(
   const status = topicOf({ kind: 'site-status', site: broker.site })
   const scope = Scope.overRestarts(lyre, open.signal)
   const { signal } = scope
+
   const tick = () => {
     if (!handlers.hasKeptValues()) return
     const topic = topicOf({ kind: 'clock', site: broker.site })
     open.retain(topic, encodeClock(lyre.uuid, lyre.clock.uptime()))
   }
+
   const leave = () => {
     if (repetition.isSet) tick()
     scope.close()
     open.retain(status, encodeStatus(false))
     void open.close()
   }
+
   const publishOnline = () => {
     const digest = encodeDigest(open.retainedHashes.digest())
     open.retainNow(status, encodeSiteOnline(lyre.uuid, lyre.clock.uptime(), digest))
@@ -105,6 +113,7 @@ function runSession(
     repetition.within(ONLINE_REPEAT_MS)
   }
   const repetition = scope.timer(publishOnline)
+
   const begin = async () => {
     const publishDigestSoon = () => repetition.isSet && repetition.within(EARLY_DIGEST_MS)
     await handlers.begin(scope, until(signal, open), publishDigestSoon)
@@ -116,6 +125,7 @@ function runSession(
     handlers.handleOnline()
     await checkStored(scope, open, broker)
   }
+
   scope.own(onAbort(activeSignal, leave))
   if (activeSignal.aborted) leave()
   else if (!scope.isClosed) void begin()

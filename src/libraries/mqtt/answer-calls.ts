@@ -74,6 +74,7 @@ class RunningCalls {
     const cancel = new AbortController()
     const unlisten = onAbort(session.signal, () => cancel.abort())
     if (id !== undefined) this.#cancels.set(id, cancel)
+
     const outcome = await this.#call(topic, message, cancel.signal).then(
       (result): Answer => ({ result }),
       errorOf,
@@ -81,8 +82,10 @@ class RunningCalls {
     unlisten()
     if (id !== undefined && this.#cancels.get(id) === cancel) this.#cancels.delete(id)
     if (cancel.signal.aborted) return
+
     // Abort even after success, to end any stream that the method returned: streams are not bridged.
     cancel.abort()
+
     const { responseTopic, correlationData } = message.properties ?? {}
     if (responseTopic !== undefined) {
       const correlated = ({ payload, properties }: Body): Body => ({
@@ -114,13 +117,16 @@ class RunningCalls {
         `the bridge of ${site} does not list ${service}.${method} in calls (--call)`,
       )
     }
+
     const { args, timeoutMs } = decodeCall(message)
     const peer = this.#caller.peer(this.#session.nodes.get(node)?.uuid ?? '')
     if (peer === undefined || peer.state === 'silent')
       throw new CallError('unserved', `${node} is offline at ${site}`)
+
     const bytes = Math.max(message.payload.length, RUNNING_BYTES_MAX / 1_024)
     if (this.#bytes + bytes > RUNNING_BYTES_MAX)
       throw new CallError('busy', `the bridge of ${site} has too many calls`)
+
     this.#bytes += bytes
     try {
       const options = { peer, timeoutMs, findMs: FIND_MS, signal }

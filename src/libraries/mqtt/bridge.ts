@@ -99,6 +99,7 @@ class Bridge implements MqttBridge {
     const { lyre } = scope
     const { site, values, homeAssistant } = settings
     const reports = new Reports(scope, site)
+
     const want = [...values, ...(homeAssistant ? [`${HINT_PREFIX}*`] : [])]
     const listener = lyre.createSibling({
       name: `${cut(lyre.name, 200)}/bridge`,
@@ -108,10 +109,12 @@ class Bridge implements MqttBridge {
       // The listener makes calls on behalf of the broker's clients.
       via: 'bridge',
     })
+
     const nodes = new SiteNodes(scope, listener, settings, reports)
     catchBriefVisits(scope, want, nodes)
     const outlet = () => this.#connection ?? (this.#state === 'standby' ? 'standby' : undefined)
     exportShouts({ listener, settings, nodes, reports, outlet })
+
     this.site = site
     this.#scope = scope
     this.#context = { lyre, broker, reports }
@@ -119,6 +122,7 @@ class Bridge implements MqttBridge {
     this.#listener = listener
     this.#nodes = nodes
     this.#onState = onState
+
     this.started = new Promise<void>((resolve, reject) => {
       this.#start = { resolve, reject }
     }).then(() => reports.delivered())
@@ -155,11 +159,13 @@ class Bridge implements MqttBridge {
       hasKeptValues: () => this.#nodes.hasKeptValues,
       hasStandby: () => hasStandby(lyre, this.site),
     }
+
     try {
       await this.#listener.start()
       // Even a standby connects once, so that a wrong password shows now and not at failover.
       const seen = await checkSiteStatus(context, signal)
       if (typeof seen === 'object' && !signal.aborted) this.#handleFailure(seen)
+
       const candidate = {
         isSiteOffline: seen === 'free',
         runAsActive: async (activeSignal: AbortSignal) => {

@@ -104,6 +104,7 @@ export function createClient(broker: Broker, clientId: string, will?: string): C
     properties: { maximumPacketSize: PACKET_BYTES_MAX },
     will: will && { topic: will, payload: 'offline', qos: 1, retain: true },
   }
+
   const client = broker.connect(url, options) as unknown as Client
   // The CONNECT already has the keepalive. Turn off the pings of mqtt.js, because keepalive.ts sends them.
   if (client.options && client.stream?.write && client.stream.on) client.options.keepalive = 0
@@ -134,7 +135,9 @@ export function failureOf(broker: Broker, error: unknown, wasConnected: boolean)
   const name = `the broker at ${broker.url}`
   const refused = (text: string): Failure => ({ kind: 'refused', text: `${name} ${text}` })
   const lost = (text: string): Failure => ({ kind: 'lost', text })
+
   if (wasConnected) return lost(`the connection to ${name} is lost: ${detail}`)
+
   if (code === 1 || code === 132)
     return refused('does not speak MQTT 5: update it, or turn MQTT 5 on')
   if (code === 4 || code === 5 || code === 134 || code === 135) {
@@ -147,6 +150,7 @@ export function failureOf(broker: Broker, error: unknown, wasConnected: boolean)
   // Unavailable, busy, or above a quota.
   if ([3, 136, 137, 151, 159].includes(code)) return lost(`${name} is not ready: ${detail}`)
   if (typeof code === 'number') return refused(`refuses this client: ${detail}`)
+
   // A machine without a real-time clock boots with an old date until NTP sets it, so retrying can help.
   if (code === 'CERT_NOT_YET_VALID') {
     return lost(`the certificate of ${name} is not yet valid: check the clock of this machine`)
@@ -168,6 +172,7 @@ export function failureOf(broker: Broker, error: unknown, wasConnected: boolean)
   }
   if (/CERT|ERR_TLS/.test(code)) return refused(`has a wrong certificate: ${detail}`)
   if (/ERR_SSL|EPROTO/.test(code)) return refused(`does not speak TLS on this port: ${detail}`)
+
   if (error === undefined || code === 'ECONNRESET') {
     return lost(
       `${name} closes the connection without an answer: check that this port is for ${broker.isTls ? 'TLS' : 'MQTT without TLS'}, and that it speaks MQTT 5`,

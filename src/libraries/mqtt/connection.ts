@@ -76,10 +76,12 @@ export function openConnection(
       text: `the client for ${broker.url} cannot start: ${cause}`,
     })
   }
+
   const scope = Scope.overRestarts(lyre)
   const attempt = Scope.overRestarts(lyre, scope.signal)
   return new Promise((resolve) => {
     let open: Accepted | undefined
+
     const fail = (failure: Failure) => {
       if (scope.isClosed) return
       scope.close(failure)
@@ -88,20 +90,24 @@ export function openConnection(
       resolve(failure)
     }
     const failWith = (error: unknown) => fail(failureOf(broker, error, open !== undefined))
+
     attempt.after(CONNECT_MS, () => failWith(new Error(`no answer within ${CONNECT_MS / 1_000} s`)))
     attempt.own(onAbort(signal, () => failWith(signal?.reason)))
     client.on('error', failWith)
     client.on('close', () => failWith(open && new Error('the broker has closed it')))
     client.on('disconnect', ({ reasonCode }) => fail(failureOfReason(broker, reasonCode)))
+
     client.on('connect', ({ properties = {} }) => {
       if (scope.isClosed) return
       attempt.close()
       client.stream?.setNoDelay?.(true)
+
       const trials = role === 'bridge' ? () => openTrials(context, signal) : undefined
       const size = measured ?? new SizeLimit(properties, trials)
       const destroy = () => failWith(new Error('no answer'))
       const accepted = new Accepted(scope, context, { client, limits: properties, size, destroy })
       open = accepted
+
       keepAlive(scope, {
         client,
         serverKeepAlive: properties.serverKeepAlive,
@@ -113,6 +119,7 @@ export function openConnection(
       })
       resolve(open)
     })
+
     if (signal?.aborted) failWith(signal.reason)
   })
 }

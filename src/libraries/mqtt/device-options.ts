@@ -36,6 +36,7 @@ export function checkDevices(options: MqttBridgeOptions): DeviceRule[] {
       }
     }
   }
+
   const readers = rules.filter(({ role }) => role === 'values' || role === 'offline')
   for (const rule of rules) {
     if (rule.role === 'gateway' && rulesBehind(rules, rule).length === 0) {
@@ -47,6 +48,7 @@ export function checkDevices(options: MqttBridgeOptions): DeviceRule[] {
       throw new UsageError('deviceCommands needs devices to switch: list their topics (--device)')
     }
   }
+
   return rules
 }
 

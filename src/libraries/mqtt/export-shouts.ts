@@ -28,16 +28,19 @@ export function exportShouts({ listener, settings, nodes, reports, outlet }: Sho
   const topicsOf = new Map(
     groups.map((group) => [group, new RecentMap<string, string>(KNOWN_TOPICS_MAX)]),
   )
+
   for (const group of groups) listener.join(group)
   listener.on('shout', ({ peer, group, content }) => {
     const connection = outlet()
     const topics = topicsOf.get(group)
     if (connection === 'standby' || topics === undefined || !nodes.admitsShout(peer)) return
+
     let topic = topics.get(peer.name)
     if (topic === undefined) {
       topic = topicOf({ kind: 'shout', site, node: peer.name, group })
       topics.set(peer.name, topic)
     }
+
     if (connection === undefined) reports.out.dropped++
     else if (content.length <= FRAMES_MAX) connection.publish(topic, encodeShout(content))
     else {

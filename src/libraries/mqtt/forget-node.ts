@@ -41,6 +41,7 @@ export async function forgetMqttNode(
   if (typeof name !== 'string' || name === '' || !fits(name, TEXT_BYTES_MAX)) {
     throw new UsageError(`the name of a node is a string of 1 to ${TEXT_BYTES_MAX} bytes`)
   }
+
   const { signal, connect = await loadConnect() } = copyOptions(options, BROKER_OPTIONS)
   const reports = new Reports(Scope.overRestarts(lyre), '')
   const opened = await openConnection(
@@ -52,6 +53,7 @@ export async function forgetMqttNode(
     signal?.throwIfAborted()
     throw new NetworkError(opened.text)
   }
+
   const unlisten = onAbort(signal, () => void opened.close())
   try {
     const count = await forget(opened, broker.site, name, prefix)
@@ -81,15 +83,18 @@ async function forget(
     topicOf({ kind: 'value', site, node, key: ANY }),
   ])
   const parts = await readParts(connection, { site, name: node }, prefix)
+
   const storedStatuses = statuses.map((topic) => stored.get(topic) ?? EMPTY)
   if (storedStatuses.every(isOnline) && !storedStatuses.some(isAsleep)) {
     throw new UsageError(`${node} is online at ${site}: stop it first`)
   }
+
   // Delete the discovery parts in reverse order, so that a retry still finds those that an interrupted attempt left behind.
   const configs = Array.from(parts.values(), ({ topic }) => topic).reverse()
   // The status goes first, or a running bridge would publish the values of a sleeping node again.
   const own = new Set([...statuses.filter((topic) => stored.has(topic)), ...stored.keys()])
   const topics = [...own, ...configs].filter((topic) => topic !== statuses[0])
+
   for (const topic of topics) connection.retain(topic, topic === statuses[1] ? FORGOTTEN : EMPTY)
   await connection.settled()
   return topics.length

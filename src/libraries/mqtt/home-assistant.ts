@@ -36,6 +36,7 @@ export async function startHomeAssistant(session: Session): Promise<void> {
   if (!session.settings.homeAssistant || session.signal.aborted) return
   const devices = new Map<string, Device>()
   const pace = new HomeAssistantPace(session)
+
   const update = (name: string): void => {
     const node = session.nodes.get(name)
     if (node === undefined) {
@@ -46,12 +47,14 @@ export async function startHomeAssistant(session: Session): Promise<void> {
     devices.set(name, device)
     device.handleChange(node)
   }
+
   session.scope.own(session.nodes.watch(update))
   session.scope.own(() => {
     for (const device of devices.values()) device.close()
     const announced = Array.from(devices, ([name, { confirmed }]) => [name, confirmed] as const)
     announcedBy.set(session.nodes, new Map(announced))
   })
+
   for (const topic of birthTopics(session.settings.discoveryPrefix)) {
     session.subscribe(topic, { retained: true }, (message) => {
       if (message.isStored || !isOnline(message)) return
@@ -59,10 +62,12 @@ export async function startHomeAssistant(session: Session): Promise<void> {
       pace.repeat()
     })
   }
+
   session.watch(`${session.settings.discoveryPrefix}/device/+/config`, ({ topic, isStored }) => {
     if (isStored) return
     for (const device of devices.values()) if (topic.startsWith(device.topicStart)) device.repeat()
   })
+
   for (const name of session.nodes.names()) update(name)
   for (const [name, device] of devices) device.confirmed = announcedBy.get(session.nodes)?.get(name)
   announcedBy.delete(session.nodes)

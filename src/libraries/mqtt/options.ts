@@ -81,12 +81,14 @@ export function checkBroker(options: MqttBrokerOptions): Omit<Broker, 'connect'>
   const url = parseUrl(options?.url)
   const isTls = url.protocol === 'mqtts:' || url.protocol === 'wss:'
   checkSite('site', site)
+
   // Not checkType(), because its error message would show the value.
   for (const name of ['username', 'password'] as const) {
     if (options[name] !== undefined && typeof options[name] !== 'string') {
       throw new UsageError(`${name} has to be a string`)
     }
   }
+
   for (const [name, pem] of Object.entries({ ca, cert, key })) {
     if (pem === undefined) continue
     const text = ArrayBuffer.isView(pem) ? new TextDecoder().decode(pem) : String(pem)
@@ -99,16 +101,19 @@ export function checkBroker(options: MqttBrokerOptions): Omit<Broker, 'connect'>
   }
   if ((cert === undefined) !== (key === undefined))
     throw new UsageError('cert and key need each other')
+
   if (serverName !== undefined) {
     if (typeof serverName !== 'string' || !/^[\w.-]+$/.test(serverName) || isAddress(serverName)) {
       throw new UsageError('serverName has to be a host name, without a port')
     }
     if (!isTls) throw new UsageError('serverName needs TLS: begin the url with mqtts://')
   }
+
   if (connect !== undefined && typeof connect !== 'function') {
     throw new UsageError('connect has to be a function')
   }
   checkSignal(signal)
+
   return {
     url: `${url.protocol}//${url.host}${url.protocol.startsWith('ws') ? url.pathname : ''}`,
     host: url.hostname.replace(/^\[|\]$/g, ''),
@@ -171,6 +176,7 @@ function checkSite(option: string, site: unknown): void {
 /** @throws UsageError if an option is wrong. */
 export function checkBridgeSettings(options: MqttBridgeOptions): BridgeSettings {
   const { site, homeAssistant = false, deviceTimeoutMs = 3_600_000, proxiesMax = 128 } = options
+
   const list = (
     name: 'values' | 'groups' | 'calls' | 'sites',
     form: string,
@@ -185,6 +191,7 @@ export function checkBridgeSettings(options: MqttBridgeOptions): BridgeSettings 
     }
     return [...new Set<string>(items)]
   }
+
   const isText = (item: string) => fits(item, TEXT_BYTES_MAX)
   const sites = list('sites', 'names of other sites', (other) => other !== site)
   for (const other of sites) checkSite('each of sites', other)
@@ -196,6 +203,7 @@ export function checkBridgeSettings(options: MqttBridgeOptions): BridgeSettings 
   }
   checkInteger('proxiesMax', proxiesMax, { min: 1 })
   checkType('onState', options.onState, 'function')
+
   return {
     site,
     values: list(

@@ -97,6 +97,7 @@ export class BrokerOutbox {
       return false
     }
     if (!this.#fits(topic, body)) return false
+
     if (this.#isBehind()) {
       this.#reports.out.dropped++
       this.#reports.warn(
@@ -105,6 +106,7 @@ export class BrokerOutbox {
       )
       return false
     }
+
     const { payload, properties } = body
     const held = this.#held ?? this.#holdFor(topic, body)
     if (held !== undefined) {
@@ -113,6 +115,7 @@ export class BrokerOutbox {
       held.bytes += payload.length + HELD_OVERHEAD_BYTES
       return true
     }
+
     const tried = this.#triedTopics.get(topic)
     if (tried === undefined && this.#confirmations.hasCapacity) {
       // Test a new topic with QoS 1, because only a PUBACK reports a refusal. A clean session never sends duplicates.

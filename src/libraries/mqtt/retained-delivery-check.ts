@@ -17,6 +17,7 @@ export async function checkStored(
   { site, url }: Broker,
 ): Promise<void> {
   const status = topicOf({ kind: 'site-status', site })
+
   const isMissing = async (filter: string) => {
     let isFound = false
     const following = connection.follow(filter, ({ topic }) => {
@@ -26,13 +27,16 @@ export async function checkStored(
     following.close()
     return !isFound && repair !== 'incomplete' && !scope.isClosed
   }
+
   const raise = (cause: string) => {
     const text = `the broker at ${url} ${cause}. So devices appear only when they publish, and nodes that left while no bridge ran stay online`
     scope.raise('mqtt-broker', text, { subject: site, topic: site, severity: 'warning' })
   }
+
   const wildcard = status.replace(/[^/]+$/, '+')
   await pause(scope.lyre.clock, STORE_MS, scope.signal)
   if (scope.isClosed || !(await isMissing(wildcard))) return
+
   if (await isMissing(status)) {
     raise(
       `sends no retained messages of this site: let this user read and write all below ${ROOT}/ and the name of the site`,
@@ -43,5 +47,6 @@ export async function checkStored(
     scope.clear('mqtt-broker', site)
     if (!(await isMissing(wildcard))) return
   }
+
   if (!scope.isClosed) raise('sends no retained messages for wildcards, as RabbitMQ does not')
 }

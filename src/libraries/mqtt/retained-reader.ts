@@ -72,13 +72,16 @@ export class Reader {
     this.#isRunning = true
     // Yield once, so that reads that are requested together form one batch.
     await undefined
+
     while (this.#jobs.size > 0 && !signal.aborted) {
       const batch = this.#takeBatch()
       const { storedCount, liveBytes, bytes } = subscriptions
       const answered = await this.#request([...batch.keys()])
+
       const perFilter = (subscriptions.storedCount - storedCount) / batch.size
       const size = Math.min(BATCH_MESSAGES / perFilter, 2 * this.#batchSize, BATCH_FILTERS_MAX)
       this.#batchSize = Math.max(1, Math.floor(size))
+
       for (const [filter, jobs] of batch) {
         if (!isAllRetained(filter)) subscriptions.request(filter, 'live')
         for (const job of jobs) {
@@ -92,6 +95,7 @@ export class Reader {
         }
       }
     }
+
     for (const { resolve } of [...this.#jobs.values()].flat()) resolve('crowded')
     this.#jobs.clear()
     this.#isRunning = false

@@ -21,6 +21,7 @@ export function catchBriefVisits(
 ): void {
   const { lyre } = scope
   const visits = new Map<Uuid, Map<string, ValueChange & { readonly at: number }>>()
+
   const handleChange = (change: ValueChange) => {
     const { peer, key, value, keepMs } = change
     if (lyre.peer(peer.uuid) === undefined) return
@@ -31,6 +32,7 @@ export function catchBriefVisits(
     const changes = visits.get(peer.uuid) ?? new Map()
     visits.set(peer.uuid, changes.set(key, { ...change, at: lyre.clock.now() }))
   }
+
   // Fall back to `*` if there are many patterns: a node's subscriptions are limited, and the program and other libraries need some.
   scope.own(
     wantUnseen(
@@ -39,10 +41,12 @@ export function catchBriefVisits(
       handleChange,
     ),
   )
+
   scope.on(lyre, 'exit', ({ peer }) => {
     const changes = [...(visits.get(peer.uuid)?.values() ?? [])]
     visits.delete(peer.uuid)
     if (changes.length === 0 || Object.hasOwn(peer.headers, BRIDGED_HEADER)) return
+
     scope.after(SETTLE_MS, () => {
       const values = changes.map(({ key, value, group, keepMs, ageMs, at }) => {
         return [key, { value, group, keepMs, ageMs: ageMs + lyre.clock.now() - at }] as const

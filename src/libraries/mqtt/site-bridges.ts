@@ -37,19 +37,23 @@ export function meetSiteBridges(
     const entries = [settings[name as keyof typeof FLAGS]].flat().map((one) => JSON.stringify(one))
     return { flag, hash: idOf([...new Set(entries)].sort().join()).slice(-16) }
   })
+
   const greet = (peer: Peer) => channel.send(peer, ['flags', ...flags.map(({ hash }) => hash)])
   scope.on(channel, 'enter', ({ peer }) => greet(peer))
   scope.on(channel, 'exit', ({ peer }) => scope.clear('mqtt-differs', peer.uuid))
+
   scope.on(channel, 'message', ({ peer, content }) => {
     // Any member can open the channel, and could delete the kept values of others.
     if (Rights.of(scope.lyre).refusal(peer, 'lead', roleOf(site)) !== undefined) return
     const [kind, ...texts] = content.slice(0, 1 + flags.length).map(fromUtf8)
     if (kind === 'forgotten') forget(texts[0] ?? '')
+
     const others = flags.filter(({ hash }, index) => hash !== texts[index]).map(({ flag }) => flag)
     if (kind !== 'flags' || others.length === 0) return
     const text = `the bridge of ${site} at ${peer.name} differs from this one in ${others.join(' and ')}, so a takeover changes what crosses: give both the same flags`
     scope.raise('mqtt-differs', text, { subject: site, topic: peer.uuid, severity: 'warning' })
   })
+
   for (const peer of channel.peers()) greet(peer)
   return { sendForgotten: (name) => void channel.shout(['forgotten', name]) }
 }

@@ -109,9 +109,11 @@ export class SiteNodes implements ExportedNodes {
     if (member === undefined) {
       return kept && { ...kept, name, isOnline: true, isHere: false, groups: [], methods: {} }
     }
+
     const { uuid, methods } = member
     const peer = this.#listener.peer(uuid)
     const presence = this.#presenceOf(member)
+
     // The later layer wins. Kept values override a silent node's values, because a later run of that node may have set them.
     const layers = presence === 'answering' ? [kept, member] : [member, kept]
     const isWaking = kept !== undefined && kept.uuid !== uuid && member.hints.size === 0
@@ -119,10 +121,12 @@ export class SiteNodes implements ExportedNodes {
       values: kept ? new Map(layers.flatMap((layer) => [...(layer?.values ?? [])])) : member.values,
       hints: isWaking ? kept.hints : member.hints,
     })
+
     const isOnline = isNodeOnline(presence, values.values())
     const groups = this.#settings.groups.filter((group) => peer?.groups.includes(group))
     const isVisitor = member.cancel === undefined
     const description = member.description ?? kept?.description
+
     return {
       name,
       uuid,

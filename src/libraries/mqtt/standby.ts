@@ -38,6 +38,7 @@ export async function contend(
   let active: { readonly ending: AbortController; readonly ended: Promise<void> } | undefined
   let isLeading = false
   let hasOtherLeader = false
+
   const begin = () => {
     if (active !== undefined) return active
     const ending = new AbortController()
@@ -48,6 +49,7 @@ export async function contend(
     active = { ending, ended }
     return active
   }
+
   const lead = async ({ signal: term }: { readonly signal: AbortSignal }) => {
     isLeading = true
     hasOtherLeader = false
@@ -57,6 +59,7 @@ export async function contend(
     isLeading = false
     return 'resigned'
   }
+
   const unwatch = watchLeader(lyre, roleOf(site), (leader) => {
     hasOtherLeader = leader !== undefined && leader.uuid !== lyre.uuid
     if (!hasOtherLeader || isLeading || signal.aborted) return
@@ -65,11 +68,13 @@ export async function contend(
   })
   scope.own(unwatch)
   scope.own(() => active?.ending.abort())
+
   // The first election takes a whole lease, so a lone bridge starts without it, once it has synced with the nodes of its site.
   void awaitAnswers(lyre, undefined, scope.signal).then((synced) => {
     const isAlone = synced !== undefined && !hasStandby(lyre, site)
     if (candidate.isSiteOffline && isAlone) begin()
   })
+
   try {
     while (await whileLeader(lyre, roleOf(site), lead, { voters: 'none', signal })) {}
   } finally {

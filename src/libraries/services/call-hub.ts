@@ -83,11 +83,13 @@ export class Hub {
     this.streamBytesMax = Math.max(limits.unreadBytesMax, 2 * limits.messageBytesMax)
     this.#guard = new JsonGuard(limits.jsonBytesMax, lyre.name)
     this.#channel = scope.channel(CALLS_CHANNEL)
+
     this.serverSync = new ServerSync(scope, this.#channel, {
       servicesOf: (uuid) => this.#caller.servers.get(uuid) && this.#announcements.servicesOf(uuid),
       serversOf: (service) => this.serversOf(service),
       spread: () => this.#sendWaiting(),
     })
+
     this.#caller = new Caller(
       { uuid: lyre.uuid, firstId: clock.wall() * IDS_PER_MS },
       {
@@ -102,6 +104,7 @@ export class Hub {
         isNamed: (uuid, name) => this.rights.isNamed(lyre.peer(uuid), name),
       },
     )
+
     this.#callee = new Callee(
       {
         send: (uuid, content) => this.#sendChecked(uuid, content),
@@ -111,6 +114,7 @@ export class Hub {
       },
       limits.unreadBytesMax,
     )
+
     this.runner = new Runner(scope, this.#callee, this.meter, () => this.#handleCalleeChange())
     this.#announcements = new Announcements(
       scope,
@@ -119,6 +123,7 @@ export class Hub {
       this.rights,
     )
     scope.addMetrics(() => this.#samples())
+
     this.#channel.on('message', ({ peer, content }) => this.#receive(peer, content))
     this.#channel.on('enter', ({ peer }) => this.#announcements.handleEnter(peer.uuid))
     this.#channel.on('exit', ({ peer }) => this.#handleExit(peer))
@@ -246,10 +251,12 @@ export class Hub {
         this.#callee.handleMessage(uuid, message, memoryBytes, this.lyre.clock.now())
         this.#startSoon()
         return
+
       case 'catalog':
         this.#announcements.handleCatalog(uuid, message)
         if (message.sentAt) this.#caller.handleClock(uuid, message.sentAt, this.lyre.clock.now())
         return
+
       case 'services': {
         const hasChanged = this.#announcements.handleServices(peer, message.value)
         const update = { services: this.#announcements.servicesOf(uuid), running: message.running }
@@ -257,6 +264,7 @@ export class Hub {
         if (hasChanged) this.#notifyWatchers()
         break
       }
+
       case 'cancel':
       case 'more':
       case 'deadline':
@@ -264,9 +272,11 @@ export class Hub {
         this.#callee.handleMessage(uuid, message, 0, this.lyre.clock.now())
         if (this.#callee.isReady) this.#startSoon()
         break
+
       default:
         this.#caller.handleMessage(uuid, message, this.lyre.clock.now())
     }
+
     this.#arm()
   }
 

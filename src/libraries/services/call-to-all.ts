@@ -118,6 +118,7 @@ export class CallToAll {
       replies.push({ peer, ...answer })
       end()
     }
+
     const call = new Call(
       this.#hub,
       { ...this.#target, uuid: peer.uuid },
@@ -131,6 +132,7 @@ export class CallToAll {
       },
       this.#site,
     )
+
     this.#calls.add(call)
     this.#called.add(peer.uuid)
     return call

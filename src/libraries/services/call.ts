@@ -167,15 +167,18 @@ export class Call implements CallReceiver {
       this.#refuse(error)
       return
     }
+
     if (this.#target.options.result === undefined || !isPromise(valid)) {
       pass(valid)
       return
     }
+
     valid.then(
       (done) => this.#isOver || pass(done),
       (error) => this.#refuse(error),
     )
     if (!this.#listen() || this.#isStream) return
+
     // The Caller considers the call finished, so watch the timeout and the node's stop here while the result validator runs.
     const { lyre } = this.#hub
     const leftMs = this.#beganAt + this.#target.timeoutMs - lyre.clock.now()

@@ -74,6 +74,7 @@ export function errorOf(
 ): Error {
   const what = `${service}.${method}`
   const name = peer?.name ?? 'a peer that has exited'
+
   switch (failure.type) {
     case 'unserved': {
       if (peer === undefined && meant !== undefined) {
@@ -86,6 +87,7 @@ export function errorOf(
       const cause = refusal === undefined ? '' : ` with the right to do so: ${refusal}`
       return new CallError('unserved', text + cause)
     }
+
     case 'timeout':
       return new TimeoutError(
         failure.uuid === undefined

@@ -110,6 +110,7 @@ export class Runner {
       this.#reject(call, new CallError('exit', 'the caller has exited'))
       return
     }
+
     const beganAt = this.#lyre.clock.now()
     const run: Run = { call, served, context: new Context(peer), beganAt, wake: undefined }
     const schema = optionsOf(served.service, call.method).arguments
@@ -118,6 +119,7 @@ export class Runner {
         this.#reject(call, noMethod(call.service, call.method))
         return
       }
+
       this.#runs.set(call, run)
       const args = validate(schema, call.args, 'arguments')
       call.isHeld = true

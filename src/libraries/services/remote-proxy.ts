@@ -67,6 +67,7 @@ export function createRemote(service: AnyService, options: SharedOptions, start:
     throw new UsageError(`${option} has to be a number from 0, not ${String(ms)}`)
   }
   checkSignal(signal)
+
   let probedCount = 0
   const create = (method: string): unknown => {
     if (!fits(method, NAME_BYTES_MAX)) throw new UsageError('the name of a method is too long')
@@ -81,6 +82,7 @@ export function createRemote(service: AnyService, options: SharedOptions, start:
     }
     return call
   }
+
   const describe = (): string => `[service ${service.name}]`
   const own: object = Object.create({
     [METHOD_OF]: create,
@@ -90,6 +92,7 @@ export function createRemote(service: AnyService, options: SharedOptions, start:
     toJSON: describe,
     toString: describe,
   })
+
   const methods = new Map<string, unknown>()
   const get = (_: object, key: string | symbol): unknown => {
     if (typeof key === 'symbol' || key in own || PROBED.has(key)) return Reflect.get(own, key)
@@ -99,6 +102,7 @@ export function createRemote(service: AnyService, options: SharedOptions, start:
     if (!methods.has(key)) methods.set(key, create(key))
     return methods.get(key)
   }
+
   return new Proxy(own, { get })
 }
 

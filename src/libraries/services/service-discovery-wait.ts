@@ -50,6 +50,7 @@ export class ServerSync {
     this.#lyre = lyre
     this.#channel = channel
     this.#handlers = handlers
+
     const change = (): void => {
       this.#currentUntil.clear()
       this.#changeCount++
@@ -59,12 +60,14 @@ export class ServerSync {
       this.#formerServices.delete(peer.uuid)
     })
     scope.on(channel, 'enter', change)
+
     scope.on(channel, 'exit', ({ peer }) => {
       change()
       this.#heard.delete(peer.uuid)
       const services = handlers.servicesOf(peer.uuid)
       if (services !== undefined) this.#formerServices.set(peer.uuid, services)
     })
+
     scope.on(lyre, 'stop', () => {
       change()
       this.#formerServices.clear()

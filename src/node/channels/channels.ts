@@ -86,6 +86,7 @@ export class Channels {
         'the name of a channel is a string of 1 to 200 bytes without control characters',
       )
     }
+
     const group = groupOfChannel(name)
     const prefix = encodeMark({ type: 'message', name })
     const channel = new Channel(name, {
@@ -109,6 +110,7 @@ export class Channels {
         this.#node.leave(group)
       },
     })
+
     this.#channels.set(name, channel)
     if (joins) this.#node.join(group)
     this.#book.open(
@@ -147,12 +149,14 @@ export class Channels {
     if (!('peer' in event)) return event
     const { peer } = event
     this.#peer = peer
+
     switch (event.type) {
       case 'whisper': {
         const content = this.#book.handleWhisper(peer.uuid, event.content)
         if (content === event.content) return event
         return content && { ...event, content }
       }
+
       case 'shout':
         return this.#book.handleShout(peer.uuid, event.group, event.content) ? undefined : event
       case 'join':
@@ -161,6 +165,7 @@ export class Channels {
         return this.#book.handleLeave(peer.uuid, event.group) ? undefined : event
       case 'leader':
         return channelOfGroup(event.group) === undefined ? event : undefined
+
       case 'exit':
         // If this node is stopping, it still sends the queued messages before its goodbye.
         if (event.cause !== 'stop') this.#sessionWith(peer.uuid).aborted = true

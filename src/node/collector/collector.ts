@@ -200,9 +200,11 @@ export class Collector extends EventEmitter<CollectorEvents> {
 
   async #open(signal: AbortSignal | undefined): Promise<void> {
     if (this.#session !== undefined) return
+
     const { clock } = this.#host
     const membership = membershipOf(this.#host, this.#node)
     await membership.prepare()
+
     const options = {
       holdMs: this.#holdMs,
       connectionsMax: this.#connectionsMax,
@@ -218,11 +220,13 @@ export class Collector extends EventEmitter<CollectorEvents> {
         sooner: () => timer.set(receiver.pollTimeout()),
       },
     )
+
     const at = this.#listen === undefined ? this.#defaultAddress() : addressOf(this.#listen)
     const bound = parseEndpoint(await receiver.listen(at))
     const endpoint = `tcp://${at.address === ANY ? '*' : at.address}:${bound?.port}`
     // The headers of a node cannot change, so the node is created only now that the port is known.
     const headers = { ...this.#node.headers, [LOG_HEADER]: endpoint, [LOG_CHANNEL_HEADER]: '1' }
+
     try {
       const lyre = this.#createLyre({ ...this.#node, headers, networkKey: membership.lendKey() })
       this.#session = { lyre, receiver, timer }

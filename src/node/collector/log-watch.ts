@@ -28,6 +28,7 @@ export class LogWatch extends EventEmitter<LogWatchEvents> {
     super()
     const exchange = LogExchange.of(lyre)
     if (exchange === undefined) throw new UsageError('watchLogs() takes a node')
+
     const { host } = lyre
     const timer = host.clock.timer(() => receiver.handleTimeout(host.clock.now()))
     const receiver: LogReceiver = new LogReceiver(
@@ -45,6 +46,7 @@ export class LogWatch extends EventEmitter<LogWatchEvents> {
         sooner: () => timer.set(receiver.pollTimeout()),
       },
     )
+
     receiver.attach(exchange, { keeps: false })
     this.#receiver = receiver
     this.#timer = timer

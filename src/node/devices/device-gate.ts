@@ -158,6 +158,7 @@ export class DeviceGate implements Gate {
       isInDoubt: this.device.doubt !== undefined,
     }
     const prover = { prove: this.#host.prove, notary, list, ...own }
+
     const pass = new Pass(this, (claim) => this.#admits(claim) && (terms.permits?.(claim) ?? true))
     const mechanism = new DeviceMechanism({
       inner,
@@ -170,6 +171,7 @@ export class DeviceGate implements Gate {
         terms.handleAccepted?.(claim)
       },
     })
+
     return {
       inner: mechanism,
       bind: (transientKeys) => mechanism.bind(transientKeys),

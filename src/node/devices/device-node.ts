@@ -39,6 +39,7 @@ export function createDeviceNode(lyre: PublicNode, context: DeviceContext): Devi
   const spreader: ListSpreader = new ListSpreader(lyre, context, saver)
   const problems = new DeviceProblems(lyre, context)
   const editor = new ListEditor(gate.device)
+
   const merge = (): void => void (gate.via === undefined && editor.merge())
   const handleChange = (): void => {
     merge()
@@ -49,6 +50,7 @@ export function createDeviceNode(lyre: PublicNode, context: DeviceContext): Devi
     problems.handleChange()
     woke()
   }
+
   let unwatch = (): void => {}
   const follower: NodePart = {
     prepare() {
@@ -57,6 +59,7 @@ export function createDeviceNode(lyre: PublicNode, context: DeviceContext): Devi
     start: merge,
     leave: () => unwatch(),
   }
+
   const parts = [follower, saver, spreader, problems]
   return { parts, gate, harmony, saver, spreader, problems, woke }
 }

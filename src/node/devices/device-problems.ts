@@ -62,6 +62,7 @@ export class DeviceProblems implements NodePart {
     const { standing, holder, device, via } = this.#gate
     this.#keyOnly.report()
     if (via !== undefined) return
+
     const { givenName } = this.#context
     const own = standing.devices.get(holder.id)
     let refusal: string | undefined
@@ -73,6 +74,7 @@ export class DeviceProblems implements NodePart {
       refusal = `this machine is not in the list of devices, so no device talks with it. An owner admits it with lyre pair --as NAME`
     }
     this.#set('device-refused', refusal)
+
     const name = this.#gate.ownName(givenName)
     const isRenamed = refusal === undefined && name !== this.#firstName
     this.#set(
@@ -81,6 +83,7 @@ export class DeviceProblems implements NodePart {
         ? `the list of devices has renamed this node from ${this.#firstName} to ${name}: restart its program`
         : undefined,
     )
+
     const later = standing.nameOf(holder, givenName)
     const isChosen = !this.#lyre.uuid.startsWith(givenName) && !givenName.includes('/')
     if (standing.isEnforced || own === undefined || later === givenName || !isChosen) {

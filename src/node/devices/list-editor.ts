@@ -299,12 +299,14 @@ export function checkRule(role: string, right: Right, pattern: string): Rule {
   if (!RIGHTS.includes(right)) {
     throw new UsageError(`there is no right ${shown(right)}. The rights are: ${RIGHTS.join(', ')}`)
   }
+
   if (right === 'join') {
     if (role === KEY_ONLY) return { right, pattern: '*' }
     throw new UsageError(
       `all listed devices may join, so only the role ${KEY_ONLY} can have that right`,
     )
   }
+
   if (
     typeof pattern !== 'string' ||
     !/^\P{Cc}+$/u.test(pattern) ||
@@ -320,6 +322,7 @@ export function checkRule(role: string, right: Right, pattern: string): Rule {
       `a rule for calls names a service and a method, such as ${quoted(`${pattern}.*`)}`,
     )
   }
+
   return { right, pattern }
 }
 

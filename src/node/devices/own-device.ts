@@ -48,10 +48,12 @@ export class OwnDevice {
     if (path !== undefined && key?.network !== undefined) {
       return new OwnDevice(machine, path, key, key.network)
     }
+
     const advice = 'name it with deviceKey (--device-key, LYRE_DEVICE_KEY), or pair this machine'
     if (given !== undefined) {
       throw new UsageError(`${given} has no key of an admitted device: ${advice}`)
     }
+
     // Without its key the node would obey no rule, and accept revoked devices.
     const folders = [path && !key && listPathOf(path), state && `${state}/${STATE_LIST}`]
     const folder = folders.find((one) => one && hasListFiles(machine, one))

@@ -309,17 +309,20 @@ export class BeaconDiscovery implements Discovery {
       isSame(sender.chosen, chosen) && sender.inboxPort === inboxPort
     const same = reusable.find(isForThis)
     if (same !== undefined) return same
+
     const { address, family, broadcasts, beaconsTo } = chosen
     const { datagrams } = this.#host
     const broadcast = family === 'IPv4' && broadcasts
     const multicast = broadcast ? null : beaconsTo
     const { port } = this.#options
+
     let listener: DatagramSocket | undefined
     try {
       if (family === 'IPv6') {
         const options = { address: '::', port, shared: true, broadcast: false, multicast }
         listener = await datagrams.open(options, this.#listenerHandlers(chosen))
       }
+
       // The listener is bound to all addresses, so sending from this one needs a socket of its own.
       const socket = await datagrams.open(
         { address, port: 0, shared: false, broadcast, multicast },
@@ -361,6 +364,7 @@ export class BeaconDiscovery implements Discovery {
     const failures = [...this.#failures.values()].map(({ at, ...failure }) => {
       return { ...failure, msAgo: Math.round(now - at) }
     })
+
     return {
       port: this.#options.port,
       intervalMs: this.#options.intervalMs,
@@ -529,6 +533,7 @@ export class BeaconDiscovery implements Discovery {
   #classify(bytes: Uint8Array, address: string, at: ChosenInterface | undefined): Verdict {
     const heardAt = -1
     const { intervalMs: gapMs } = this.#options
+
     let beacon: Beacon
     try {
       beacon = decodeBeacon(bytes)
@@ -547,35 +552,41 @@ export class BeaconDiscovery implements Discovery {
       }
       return { ...none, kind, reason, address, counts, heardAt, gapMs }
     }
+
     const { uuid, port } = beacon
     // Copy the key, so that it does not keep the larger buffer of the datagram alive.
     const publicKey = beacon.version === 3 ? beacon.publicKey.slice() : undefined
     const { membership } = this.#options
     const isOurs = membership.accepts(publicKey)
+
     const chosen = at ?? this.#senderFor(address)?.chosen
     const unused = chosen === undefined ? this.#unusedFor(address) : undefined
     const isNeighbour = isOurs && port > 0 && uuid !== this.#options.uuid
     const isElsewhere = isNeighbour && (chosen === undefined || chosen.heard === true)
     const elsewhere = isElsewhere ? (chosen ?? unused) : undefined
     const isSharer = chosen?.address === address && !chosen.loopback && uuid !== this.#options.uuid
+
     const as = (kind: BeaconKind, reason: string | null = null): Verdict => {
       const endpoint = kind === 'alive' ? formatEndpoint(address, port) : ''
       const counts = this.#counterOf(address, kind)
       const place = { port, publicKey, address, isSharer, endpoint, elsewhere }
       return { kind, uuid, reason, ...place, counts, heardAt, gapMs }
     }
+
     if (uuid === this.#options.uuid) {
       const used = this.#senders.map(({ chosen }) => chosen)
       const ours = [...used, ...this.#unused].map((one) => one.address)
       if (ours.includes(address)) return this.#remember(bytes, as('own'))
       return as('impostor', `it has our uuid, but our address is ${ours.join(', ')}`)
     }
+
     // `chosen` is always set for IPv6, because each IPv6 listener receives from one link only.
     if (unused !== undefined) return as('elsewhere', `we do not use ${unused.name}`)
     if (chosen === undefined) {
       const ours = this.#senders.map(({ chosen }) => networkOf(chosen)).join(', ')
       return as('foreign', `it is on another network: ours is ${ours}`)
     }
+
     if (!isOurs) {
       if (publicKey === undefined) return as('open', 'it does not encrypt, and this node does')
       return as(
@@ -585,6 +596,7 @@ export class BeaconDiscovery implements Discovery {
           : 'it encrypts, and this node does not',
       )
     }
+
     if (port === 0) return as('goodbye')
     if (at !== undefined && isLinkLocal(address)) this.#answer(at)
     return this.#remember(bytes, as('alive'))

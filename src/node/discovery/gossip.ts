@@ -137,11 +137,13 @@ export class GossipDiscovery implements Discovery {
     this.#host = host
     this.#options = options
     this.#handlers = handlers
+
     const { membership } = options
     const { publicKey } = membership
     const accepts = (key: string | undefined) => membership.accepts(key)
     this.#table = new GossipTable({ ...options, publicKey, accepts })
     this.#names = new Names(options.uuid)
+
     const others = new Map([
       [LEASE_PROPERTY, encodeIdentity(options.uuid)],
       [GOODBYE_PROPERTY, new Uint8Array()],
@@ -379,6 +381,7 @@ export class GossipDiscovery implements Discovery {
         this.#table.handleOpen(connection, contact, now)
         break
       }
+
       case 'message':
         try {
           this.#table.handleMessage(from.connection, decodeGossip(event.frames), now)
@@ -391,6 +394,7 @@ export class GossipDiscovery implements Discovery {
       default:
         break
     }
+
     this.#drain(now)
   }
 
@@ -412,10 +416,12 @@ export class GossipDiscovery implements Discovery {
         if (zmtp?.ready) zmtp.send([encodeGossip(effect.message)])
         break
       }
+
       case 'close':
         if (effect.restMs === undefined) this.#connections.close(effect.connection, effect.reason)
         else this.#connections.rest(effect.connection, effect.reason, effect.restMs)
         break
+
       case 'alive':
       case 'ask': {
         const { uuid, endpoint, isNews } = effect

@@ -139,6 +139,7 @@ export function chooseInterfaces(
   const patterns = wanted.filter((pattern) => !pattern.startsWith('!')).map(patternOf)
   const excluded = wanted.filter((pattern) => pattern.startsWith('!')).map(patternOf)
   const withIpv4 = interfaces.filter(({ family }) => family === 'IPv4').map(deviceOf)
+
   const skipped: SkippedInterface[] = []
   const fitting: Candidate[] = []
   for (const found of interfaces) {
@@ -149,9 +150,11 @@ export function chooseInterfaces(
     if ('code' in verdict) skipped.push({ name, address, ...verdict })
     else fitting.push({ found, order, ...verdict })
   }
+
   fitting.sort((one, other) => one.rank - other.rank || one.order - other.order)
   const [best] = fitting
   if (best === undefined) throw new UsageError(nothingFits(interfaces, wanted))
+
   const chosen: ChosenInterface[] = []
   for (const { found, rank, order: _, ...why } of fitting) {
     const { name, address } = found
@@ -163,6 +166,7 @@ export function chooseInterfaces(
       chosen.push({ ...choose(found, { ...why, reason }), quiet: true })
       continue
     }
+
     const worse: Refusal = { code: 'other-kind', reason: RANKS[rank] ?? '' }
     const taken = takenBy(chosen, found) ?? (isWorse && !isHeard ? worse : undefined)
     if (taken !== undefined) skipped.push({ name, address, ...taken })
@@ -170,6 +174,7 @@ export function chooseInterfaces(
       chosen.push({ ...choose(found, { reason: 'a neighbour beacons there' }), heard: true })
     } else chosen.push(choose(found, why))
   }
+
   return { chosen, skipped }
 }
 
@@ -288,16 +293,19 @@ function evaluate(
 ): Refusal | (Reason & { readonly rank: number }) {
   const out = excluded.find((pattern) => pattern.fits(found))
   if (out !== undefined) return { code: 'excluded', reason: `!${out.text} leaves it out` }
+
   const index = patterns.findIndex((pattern) => pattern.fits(found))
   const pattern = patterns[index]
   if (pattern === undefined && patterns.length > 0) {
     const others = patterns.map(({ text }) => text).join(', ')
     return { code: 'not-named', reason: `${others} was asked for` }
   }
+
   const isNamed = pattern?.fits(found) === 'address'
   const refusal =
     found.family === 'IPv6' ? refuseIpv6(found, { ...preferences, isNamed }) : undefined
   if (refusal !== undefined) return refusal
+
   const rank = rankOf(found, preferences.ipv6 === true)
   if (pattern === undefined) return { rank, reason: RANKS[rank] ?? '' }
   return { rank: index * RANKS.length + rank, reason: `asked for as ${pattern.text}`, named: true }

@@ -285,6 +285,7 @@ class MdnsInterface {
         this.#note(error)
       },
     }
+
     try {
       this.#socket = await multicastDns.open({ address, port: this.#port, labels }, handlers)
     } catch (error) {
@@ -293,9 +294,11 @@ class MdnsInterface {
       this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MAX_MS)
       return
     }
+
     this.#openedCount++
     this.#isSuspect = false
     if (!this.#running) return
+
     // A socket that fails again and again is opened less and less often.
     const now = clock.now()
     this.#checkAt = now + Math.max(CHECK_MS, this.#retryMs)

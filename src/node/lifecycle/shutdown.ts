@@ -102,9 +102,11 @@ export class Shutdown {
       const spentMs = await this.#awaitWork(work.ended, { signal, timeoutMs: work.timeoutMs })
       lingerMs = Math.max(LINGER_MS, lingerMs - spentMs)
     }
+
     const beganAt = now()
     const leftMs = (): number => lingerMs - (now() - beganAt)
     const partMs = (ms: number): number => Math.max(ms, Math.min(lingerMs / 10, PART_LINGER_MS))
+
     let timeoutMs = lingerMs * READ_SHARE
     const sending = this.#flush({ signal, timeoutMs })
     if (sending !== undefined) {
@@ -114,6 +116,7 @@ export class Shutdown {
       await sending
       timeoutMs = Math.max(0, timeoutMs - (now() - beganAt))
     }
+
     await this.#letRead({ signal, timeoutMs })
     if (leftMs() > LINGER_MS) await this.#letConfirm({ signal, timeoutMs: leftMs() - LINGER_MS })
     // Collectors get the last records even if a peer used up all the time.
@@ -122,11 +125,13 @@ export class Shutdown {
       timeoutMs: partMs(leftMs() - lingerMs * (1 - READ_SHARE)),
     })
     if (logging !== undefined) await logging
+
     ending.leave()
     const goodbyes = [...this.#participants].map((participant) => participant.leave?.())
     harmony.stop()
     run()
     ending.closeTimer()
+
     const { mesh } = ending
     const abort = (): void => {
       mesh.abort()
@@ -134,6 +139,7 @@ export class Shutdown {
     }
     signal?.addEventListener('abort', abort)
     await Promise.all([...goodbyes, mesh.stop(signal?.aborted ? 0 : Math.max(0, leftMs()))])
+
     harmony.finish()
     run()
     const restMs = Math.min(partMs(leftMs()), PART_LINGER_MS)
@@ -217,6 +223,7 @@ export class Shutdown {
         { signal, timeoutMs: ms },
         { poll: () => isDone() || undefined, late: () => LATE },
       )
+
     let leftMs = timeoutMs
     if (rounds.length > 0) {
       const beganAt = this.#node.now()
@@ -227,6 +234,7 @@ export class Shutdown {
       }
       leftMs = Math.max(0, timeoutMs - (this.#node.now() - beganAt))
     }
+
     const calls = [...this.#participants]
       .filter(({ flush }) => flush !== undefined)
       .map((participant) => this.#call(participant, patience.signal))

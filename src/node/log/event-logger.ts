@@ -284,6 +284,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
         this.#record('info', type, { peer, text: name, fields: { name, endpoint } })
         break
       }
+
       case 'exit':
         this.#handleExit(event)
         break
@@ -291,6 +292,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
       case 'leave':
         if (this.#isWanted('info', type)) this.#record('info', type, { peer, group: event.group })
         break
+
       case 'evasive':
       case 'silent': {
         const level = type === 'silent' ? 'warning' : 'info'
@@ -412,16 +414,19 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     const { uuid, name } = peer
     const reason = this.#drop?.uuid === uuid ? this.#drop.reason : undefined
     this.#drop = undefined
+
     // The node itself stops, so nothing is wrong with the peer. Its collector stays connected for the last records.
     if (cause === 'stop') {
       if (this.#isWanted('debug', 'exit')) this.#record('debug', 'exit', { peer, text: cause })
       return
     }
+
     const why = reason === undefined ? cause : `${cause}: ${reason}`
     if (this.#isWanted('info', 'exit')) {
       const fields = { name, cause, lost, ...(reason !== undefined && { reason }) }
       this.#record('info', 'exit', { peer, text: why, fields })
     }
+
     if (cause === 'restart' && this.#isWanted('info', 'epoch')) {
       this.#record('info', 'epoch', { peer, text: 'restarted', fields: { type: cause } })
     }
@@ -432,6 +437,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
       const text = `${lost} messages to it may not have been read`
       this.#record('warning', 'dropped', { peer, text, fields: { name, cause, lost } })
     }
+
     // Forget a collector last, so that it still gets the records about its own exit.
     if (this.#collectors.delete(uuid)) this.#outlets?.sender.forget(uuid)
   }
@@ -462,6 +468,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
       })
       return
     }
+
     this.#pacer?.close()
     const { code } = end
     if (this.#endpoint !== undefined && !(this.#hasCrashed && code !== 0)) {
@@ -471,6 +478,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
         fields: { code },
       })
     }
+
     this.#hasEnded = true
     this.#outlets?.flush()
     this.#handlers.write()

@@ -80,6 +80,7 @@ export class LogSender {
     this.#host = host
     this.#handlers = handlers
     this.clock = new LogClock(host.clock)
+
     const { timeMs, at: beganAt } = this.clock.read()
     const { epoch = timeMs } = options
     this.#publisher = new LogPublisher({
@@ -92,6 +93,7 @@ export class LogSender {
       bytesMax,
       collectorsMax: COLLECTORS_MAX,
     })
+
     this.#connections = new ServiceConnections(
       host,
       {

@@ -91,6 +91,7 @@ export class LogReceiver {
     this.#acknowledgements = new SaveAcknowledgements(holdMs)
     const limits = { heldMax: HELD_MAX, nodesMax: NODES_MAX }
     this.#collector = new LogCollector({ level, holdMs, ...limits })
+
     this.#connections = new ServiceConnections(
       host,
       {

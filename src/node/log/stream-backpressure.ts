@@ -131,6 +131,7 @@ export class Pacer {
     const { records, collectors } = this.#log.diagnostics()
     // A slice may yield fewer records than lines, because the node drops lines below its log level.
     const due = Math.min(this.#slice?.lines ?? 0, records - (this.#slice?.records ?? 0))
+
     const former = this.#readers
     const readers = new Map<string, Reader>()
     this.#readers = readers
@@ -141,16 +142,19 @@ export class Pacer {
       const movedAt = isFirstCheck || taken !== known.taken ? now : known.movedAt
       readers.set(key, { ...known, taken, movedAt })
     }
+
     const isDelivered = this.#log.isDelivered()
     const isBehind = ({ before, taken }: Reader) => !isDelivered && taken - before < due
     for (const reader of readers.values()) {
       if (isBehind(reader) && now - reader.movedAt < reader.timeoutMs) return false
     }
+
     for (const [key, reader] of readers) {
       const leastMs = reader.taken > reader.before ? READING_TIMEOUT_MS : POLL_MS
       const timeoutMs = isBehind(reader) ? Math.max(leastMs, reader.timeoutMs / 2) : TIMEOUT_MS
       readers.set(key, { before: reader.taken, taken: reader.taken, movedAt: now, timeoutMs })
     }
+
     this.#slice = { lines: 0, chars: 0, records }
     return true
   }

@@ -84,6 +84,7 @@ export function logSink(
     const levels = Object.keys(LOG_LEVELS).join(', ')
     throw new UsageError(`level has to be one of ${levels}, not ${String(fallback)}`)
   }
+
   let isPaced = false
   let pacer: Pacer | undefined
   const log = (line: Line) => {
@@ -91,6 +92,7 @@ export function logSink(
     const has = Object.keys(fields).length > 0
     lyre.log(level ?? fallback ?? recordedLevelOf(lyre), text, has ? fields : undefined)
   }
+
   const writer: LogSink['writer'] = () => {
     const decoder = new TextDecoder()
     let begun: Line = { text: '' }
@@ -103,6 +105,7 @@ export function logSink(
       if (pacer === undefined) log(line)
       else pacer.add({ chars: line.text.length, log: () => log(line) })
     }
+
     return {
       write(chunk) {
         const text = typeof chunk === 'string' ? chunk : decoder.decode(chunk, { stream: true })
@@ -115,6 +118,7 @@ export function logSink(
       end: () => endLine(''),
     }
   }
+
   return {
     writer,
     pace() {

@@ -51,6 +51,7 @@ export async function joinAsDevice(
     await conversation.receive('ask')
   const { network } = message
   joining.check?.(network)
+
   let device: OwnDevice
   let renewalCount = 0
   do {
@@ -71,8 +72,10 @@ export async function joinAsDevice(
     })
     message = await conversation.receive('ask', 'grant')
   } while (message.type === 'ask')
+
   const key = parseAsNewcomer(message.keyText, joining.formerKey)
   joining.check?.(network, key)
+
   const intake = new Intake(device.list, device.notary)
   for (const bytes of unpackEntries(message.entries)) intake.take(bytes)
   intake.finish()
@@ -80,6 +83,7 @@ export async function joinAsDevice(
   if (granted === undefined) {
     throw new UsageError('the other machine is no owner any more, so its grant does not count')
   }
+
   // Write the network key last, because with it alone the programs of this machine would obey no rule.
   device.folder.write(device.list.entries.values())
   if (device.folder.damaged.size > 0) await device.folder.save()
@@ -87,6 +91,7 @@ export async function joinAsDevice(
   writeKeyFile(host.storage, keyPath, copyOfKey(key, device.list.standing.isEnforced))
   const { folder, name: next } = placeOf(host.storage, nextPathOf(path))
   await host.disk?.rm(`${folder.path}/${next}`, { force: true }).catch(() => {})
+
   conversation.send({ type: 'saved' })
   const { id, name, roles } = granted
   return { key: readKeyFile(host, keyPath) ?? key, device: { id, name, roles } }

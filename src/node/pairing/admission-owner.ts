@@ -87,9 +87,11 @@ export class Admitter {
       conversation.send({ type: 'ask', network: this.network, isRenewal })
       const { id, signature, name: requestedName } = await conversation.receive('device')
       if (!notary.verify(id, 'ADMISSION', conversation.challenge, signature)) break
+
       const { devices, revoked } = this.editor.standing
       const description = revoked.has(id) ? undefined : describe(devices.get(id), requestedName)
       if (description === undefined) continue
+
       this.editor.grant(id, description, description.replaced)
       granted?.(id)
       conversation.send({
@@ -100,6 +102,7 @@ export class Admitter {
       await conversation.receive('saved')
       return { id, name: description.name, roles: description.roles }
     }
+
     throw new PairingError('failed', 'the other machine has no device key of its own')
   }
 }

@@ -277,9 +277,11 @@ export async function openPairingAt(
     ...NETWORK_OPTIONS,
     signal: true,
   })
+
   const { forMs = 300_000, signal } = options
   checkSignal(signal)?.throwIfAborted()
   checkInteger('forMs', forMs, DURATION)
+
   const keyText = formatForNewcomer(networkKeyOf(place.host, options))
   const admit = await admitOf(place.host, options)
   const node = await createPairingNode(place, options)
@@ -292,6 +294,7 @@ export async function openPairingAt(
     until,
     admits: admit !== undefined,
   })
+
   const pairing = new Pairing(node, member, signal, admit)
   await startPairing(pairing)
   return pairing
@@ -307,13 +310,16 @@ async function admitOf(host: Host, options: PairingOptions): Promise<Admit | und
       'roles, nodes and replace are for a device: give it a name with the option as (--as)',
     )
   }
+
   checkDeviceName(name)
   checkRoles(roles ?? [])
   checkNodes(nodes ?? [])
+
   const admitter = await Admitter.open(host, options)
   if (replace && admitter.editor.find(name).isOwner) {
     throw new UsageError(`${name} is an owner, which only lyre devices recover replaces`)
   }
+
   const describe: Describe = (listed) => {
     if (listed?.isOwner && listed.name !== name) {
       throw new UsageError(
@@ -322,6 +328,7 @@ async function admitOf(host: Host, options: PairingOptions): Promise<Admit | und
     }
     // A clone of another device must not take over that one's entry.
     if (listed !== undefined && listed.name !== name) return undefined
+
     // A machine that is already listed under this name is repeating an interrupted pairing, so it replaces no device.
     const replaced = replace && listed === undefined ? admitter.editor.find(name) : undefined
     const before = listed ?? replaced ?? { roles: [], nodes: [] }
@@ -333,6 +340,7 @@ async function admitOf(host: Host, options: PairingOptions): Promise<Admit | und
       replaced,
     }
   }
+
   return (conversation) => admitter.admit(conversation, describe)
 }
 
@@ -353,9 +361,11 @@ export async function pairAt(
     ...NETWORK_OPTIONS,
     signal: true,
   })
+
   const { from, name, formerKey, scan, timeoutMs = scan ? SCAN_JOIN_MS : JOIN_MS, signal } = options
   checkSignal(signal)?.throwIfAborted()
   checkInteger('timeoutMs', timeoutMs, DURATION)
+
   const code = String(typed).replaceAll(/[\s-]/g, '')
   if (!/^\d{6}$/.test(code)) {
     throw new UsageError('a code has six digits, such as 482 913')
@@ -366,6 +376,7 @@ export async function pairAt(
   if (formerKey !== undefined && !(formerKey instanceof NetworkKey)) {
     throw new UsageError('formerKey has to be a NetworkKey')
   }
+
   const node = await createPairingNode(place, options)
   const { ciphers, host, lyre } = node
   const newcomer = new PairingNewcomer({
@@ -376,6 +387,7 @@ export async function pairAt(
     name: name ?? lyre.name,
     until: host.clock.now() + timeoutMs,
   })
+
   const { saveTo: keyPath, deviceKey } = options
   const join = async (conversation: Conversation): Promise<NetworkKey> => {
     if (keyPath === undefined) {
@@ -392,10 +404,12 @@ export async function pairAt(
     options.onAdmitted?.(device)
     return key
   }
+
   const outcome = await outcomeOf(node, newcomer, { signal, join })
   if (outcome instanceof NetworkKey) return outcome
   const key = parseAsNewcomer(textIn(outcome, from), formerKey)
   if (keyPath === undefined) return key
+
   // A device that pairs only to get a rotated network key remains a device.
   const isDevice =
     formerKey !== undefined &&
@@ -432,11 +446,13 @@ function outcomeOf(
           (error: unknown) => end(() => reject(signal?.aborted ? signal.reason : error)),
         )
     })
+
     const abort = () => end(() => reject(signal?.reason))
     const end = (settle: () => void) => {
       signal?.removeEventListener('abort', abort)
       void run.stop().then(settle)
     }
+
     run.start(signal).then(() => signal?.addEventListener('abort', abort), reject)
   })
 }
@@ -458,6 +474,7 @@ function textIn(outcome: PlainOutcome, from: string | undefined): string {
   switch (outcome.type) {
     case 'paired':
       return outcome.text
+
     case 'refused':
       if (outcome.guessesLeft === 0) {
         throw new PairingError(
@@ -469,13 +486,16 @@ function textIn(outcome: PlainOutcome, from: string | undefined): string {
         'wrong-code',
         'the code is wrong; the other machine now shows a new one',
       )
+
     case 'left':
       throw new PairingError('ended', 'the other machine ended the pairing')
+
     case 'several': {
       const { names } = outcome
       const text = `${names.length} machines are pairing: choose one with the option from`
       throw new PairingError('several', `${text}: ${names.slice(0, NAMES_MAX).join(', ')}`, names)
     }
+
     case 'late':
       throw new TimeoutError(explainLate(outcome.names, from))
   }

@@ -120,6 +120,7 @@ export function registerMetrics(
   }
   warnOfUnknownOptions(lyre, 'registerMetrics()', options, { labels: true })
   const labels = checkObject('labels', options?.labels ?? {})
+
   const registration = registrationOf(registry) ?? register(registry)
   const { nodes, collectors } = registration
   if (nodes.has(lyre)) throw new UsageError('this registry already has the metrics of this node')
@@ -130,8 +131,10 @@ export function registerMetrics(
       'another node in this registry has the same labels: pass different `labels` for each node',
     )
   }
+
   const node = new Registered(lyre, labels)
   nodes.set(lyre, node)
+
   return () => {
     if (nodes.get(lyre) !== node) return
     nodes.delete(lyre)

@@ -216,6 +216,7 @@ export class Problems {
     const kind: Kind = kinds.get(code) ?? new Map()
     const key = keyOf(topic)
     const known = kind.get(key)
+
     const isFull = this.#entryCount >= ENTRIES_MAX || kind.size >= KIND_ENTRIES_MAX
     if (known === undefined && isFull && !(owner === this && code === OMITTED)) {
       const text = `there were too many problems, and some are not listed, such as one with the code ${code}: mend the others`
@@ -226,6 +227,7 @@ export class Problems {
       )
       return undefined
     }
+
     this.#owners.set(owner, kinds.set(code, kind))
     const shown = {
       subject: cut(hideSecrets(subject), PROBLEM_WORD_BYTES_MAX),
@@ -234,11 +236,13 @@ export class Problems {
     const fields = { code, ...shown, severity, count }
     const shownAt = now + afterMs
     const entry = known ?? { topic: key, beganAt: now - ageMs, shownAt, endsAt: now, fields }
+
     const hasChanged =
       known === undefined || shownAt < known.shownAt || !isSame(known.fields, fields)
     entry.shownAt = Math.min(entry.shownAt, shownAt)
     entry.endsAt = now + lastsMs
     if (!hasChanged) return entry
+
     if (known === undefined) this.#entryCount++
     entry.fields = fields
     kind.set(key, entry)

@@ -34,14 +34,17 @@ export class CrashLoops {
     now: number,
   ): void {
     if (uuid === former.uuid) return
+
     const id = headers[ID_HEADER]
     const topic = id === undefined ? name : ownedId(id, device?.id)
     // A container may have a new state folder after each start.
     const formerTopic = former.id === undefined ? name : ownedId(former.id, former.device)
+
     const before = this.#restartAts.get(formerTopic) ?? []
     const ats = [...before.filter((at) => now - at < RESTARTS_MS), now]
     this.#restartAts.set(topic, ats.slice(-RESTARTS_MAX))
     if (ats.length < RESTARTS_MAX) return
+
     const lifeMs = now - (ats.at(-2) as number)
     const text = `${name} crashes and starts again and again: look at its log`
     this.#problems.raise(this, 'peer-restarting', text, {

@@ -63,6 +63,7 @@ const CONNECTED_HUBS: readonly string[] = ['connected', 'self']
 function ofGossip(evidence: Evidence): Finding[] {
   const { gossip } = evidence
   if (gossip === null) return []
+
   const found = gossip.hubs.map(({ endpoint, state, lastError }): Finding => {
     if (state === 'connected') return fine('hub-connected', `connected to the hub ${endpoint}`)
     if (state === 'self') return fine('hub-connected', `the hub ${endpoint} is this node itself`)
@@ -74,6 +75,7 @@ function ofGossip(evidence: Evidence): Finding[] {
       remedy: 'check that the hub runs at this address and port, and that its firewall lets TCP in',
     }
   })
+
   const { told, secure, impostor, noise } = gossip.told
   const isConnected =
     gossip.clients > 0 || gossip.hubs.some(({ state }) => CONNECTED_HUBS.includes(state))
@@ -101,6 +103,7 @@ function ofGossip(evidence: Evidence): Finding[] {
       remedy: 'connect the other nodes to the same hub (gossipConnect, --gossip-connect)',
     })
   }
+
   return found
 }
 
@@ -145,6 +148,7 @@ function ofMdns(line: MdnsDiagnostics, evidence: Evidence): Finding[] {
       },
     ]
   }
+
   const others = instances.filter(({ ours }) => ours === false)
   const found: Finding[] = []
   if (heard.own === 0) {
@@ -167,6 +171,7 @@ function ofMdns(line: MdnsDiagnostics, evidence: Evidence): Finding[] {
     const ours = instances.filter(({ ours }) => ours !== false)
     found.push(fine('mdns-heard', `multicast DNS finds ${countOf(ours, 'node', 'nodes')} ${where}`))
   }
+
   if (others.length > 0) {
     found.push({
       code: 'mdns-other-network',
@@ -176,5 +181,6 @@ function ofMdns(line: MdnsDiagnostics, evidence: Evidence): Finding[] {
       remedy: 'give all nodes the same port (beaconPort, --port)',
     })
   }
+
   return found
 }

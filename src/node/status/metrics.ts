@@ -388,6 +388,7 @@ export class Meter implements NodePart {
   /** All metrics, with the values of `diagnostics`. */
   metrics(diagnostics: Diagnostics): Metrics {
     this.#roundTripsByPeer ??= new Map()
+
     const samples: Samples = {
       ...nodeSamples(diagnostics),
       ...peerSamples(diagnostics),
@@ -408,6 +409,7 @@ export class Meter implements NodePart {
       ),
       lyre_dials_total: one(this.#links.get('out dial') ?? 0),
     }
+
     const names = Object.keys(METRICS) as MetricName[]
     const metrics = names.map((name) => [
       name,

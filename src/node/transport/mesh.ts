@@ -314,6 +314,7 @@ export class Mesh {
       tap,
       open: (link) => {
         if (!link.live) return
+
         link.isOpen = true
         this.#pendingDials.remove(link)
         link.excuse(this.#host.clock.now())
@@ -446,12 +447,14 @@ export class Mesh {
   #read(link: Link, now: number): void {
     const costMax = this.#turns.leftOf(link)
     let cost = 0
+
     while (!link.held && !link.resting && link.live) {
       if (cost >= costMax) {
         link.stream.pause()
         this.#turns.rest(link)
         break
       }
+
       const event = link.poll(now)
       if (event === undefined) break
       cost += MESSAGE_COST
@@ -468,10 +471,12 @@ export class Mesh {
           this.#handleMessage(link, event, now)
       }
     }
+
     if (cost > 0) this.#turns.spend(link, cost)
     if (!link.live) return
     link.handleRead(now, this.#options.progressMs)
     if (link.outputBytes > 0) this.#schedule(link)
+
     if (link.held) return
     if (link.pollTimeout() !== Number.POSITIVE_INFINITY) this.#time(link)
     else this.#timed.delete(link)
@@ -500,6 +505,7 @@ export class Mesh {
         this.#handshakes.free(connection)
         const { uuid, sequence, agreement: contact, claim } = event
         if (contact !== undefined) link.agree(contact)
+
         const { remoteAddress: address } = stream
         // Read the local address only for dialled connections, which need it. Node.js caches each address that is read, which costs memory.
         const localAddress = connection > 0 ? stream.localAddress : ''
@@ -508,6 +514,7 @@ export class Mesh {
         this.#handlers.link(connection, claim === undefined ? up : { claim, ...up })
         break
       }
+
       case 'pong': {
         link.readingSince = undefined
         // A PONG that answers no PING of ours confirms nothing.
@@ -520,6 +527,7 @@ export class Mesh {
         if (link.live) this.#schedule(link)
         break
       }
+
       case 'roll-call':
       case 'roll':
         this.#handlers.roll(connection, event, now)

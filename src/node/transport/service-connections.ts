@@ -383,6 +383,7 @@ export class ServiceConnections {
       },
       receive: (bytes) => {
         if (!line.counts) return
+
         const now = clock.now()
         line.zmtp.handleBytes(bytes, now)
         if (!line.resting) this.#read(line, now)
@@ -399,6 +400,7 @@ export class ServiceConnections {
         line.lingerTimer?.set(NEVER)
         this.#leaving.delete(line)
         if (--this.#streamCount === 0) this.#allClosed?.()
+
         if (!line.counts) return
         this.#remove(line, line.zmtp.ready ? reason : `${reason} before the handshake was done`)
         this.#handlers.settle(clock.now())

@@ -54,18 +54,21 @@ export function zmtpLinks(
   const accepted = { ...zmtp, messageBytesMax }
   const dialled = { ...accepted, handshakeTimeoutMs: dialTimeoutMs(zmtp) }
   const handshake = { identity, prove, random, contactWith }
+
   const begin = (dial: Dial | undefined, terms: Terms) => {
     if (dial === undefined) {
       const contact = new AcceptingMechanism(handshake)
       const mechanism = membership.accept(contact, terms)
       return { contact, options: { socketType: 'ROUTER', mechanism, limits: accepted } } as const
     }
+
     const { continues, endpoint } = dial
     const known = continues && { ...continues, token: continues.kept.token }
     const contact = new DiallingMechanism(handshake, known)
     const mechanism = membership.dial(contact, endpoint, terms)
     return { contact, options: { socketType: 'DEALER', mechanism, limits: dialled } } as const
   }
+
   return (owner, connection, dial) => {
     const terms = new ContactTerms()
     const { contact, options } = begin(dial, terms)
@@ -155,9 +158,11 @@ class ZmtpLink extends Link {
   poll(now: number): ZreMessage | LinkEvent | undefined {
     const event = this.zmtp.pollEvent(now)
     if (event === undefined) return undefined
+
     switch (event.type) {
       case 'message':
         return this.#decode(event)
+
       case 'ready': {
         const uuid = decodeIdentity(event.identity)
         const sequence = decodeSequence(event.metadata.get(SEQUENCE_PROPERTY.toLowerCase()))
@@ -168,6 +173,7 @@ class ZmtpLink extends Link {
         this.#terms = undefined
         return { type: 'ready', uuid, sequence, agreement, claim }
       }
+
       case 'pong':
         return { type: 'pong', number: decodeNumber(event.context) }
       case 'roll-call':

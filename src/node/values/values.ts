@@ -140,23 +140,28 @@ export class Values {
     const isIn = (uuid: Uuid, group: string) => isMember(node.peer(uuid), group)
     const subscriptionsOf = (uuid: Uuid) => this.#peerSubscriptions.of(uuid)
     this.#own = new OwnValues(isIn, node.messageBytesMax - HEADER_BYTES_MAX, subscriptionsOf)
+
     this.#timer = node.clock.timer(() => this.#forget(this.#theirs.handleTimeout(node.clock.now())))
     this.#showTimer = node.clock.timer(() => this.#show())
+
     // Subscribe before the channel opens, or peers would send all their values (values.md 4.2).
     this.#ownSubscriptions = new OwnSubscriptions(node, node.subscriptions)
     this.#shown = this.#ownSubscriptions.list()
     this.#channel = node.channel(VALUES_CHANNEL)
+
     for (const group of node.peerGroups()) {
       const subscription = subscriptionOfGroup(group)
       if (subscription === undefined) continue
       for (const { uuid } of node.members(group)) this.#peerSubscriptions.add(uuid, subscription)
     }
+
     this.#channel.on('enter', ({ peer }) => this.#enter(peer))
     this.#channel.on('exit', ({ peer }) => {
       this.#own.handleExit(peer.uuid)
       this.#forget(this.#theirs.handleExit(peer, node.clock.now()))
     })
     this.#channel.on('message', ({ peer, content }) => this.#read(peer, content))
+
     node.beforeStop(() => this.#sendLast())
     node.addMetrics(() => this.#samples())
     for (const peer of this.#channel.peers()) this.#enter(peer)
@@ -183,6 +188,7 @@ export class Values {
     if (!Number.isFinite(ageMs) || ageMs < 0) {
       throw new UsageError(`ageMs has to be a number from 0, not ${String(ageMs)}`)
     }
+
     const data = value === undefined ? undefined : encode(key, value)
     const at = this.#node.clock.now() - ageMs
     const exceeded = this.#own.set(key, data && { data, group, keepMs: Math.round(keepMs), at })
@@ -196,6 +202,7 @@ export class Values {
         `the value of ${key} is too large: all values of a node together can have ${exceeded.max} bytes`,
       )
     }
+
     if (data !== undefined) this.#maySet(this.#node.self, key)
     this.#changeCounts.out++
     this.#node.emitOwn({ key, data, ageMs })
@@ -315,12 +322,14 @@ export class Values {
     const send = () => {
       for (const uuid of this.#own.pending) this.#send(uuid)
     }
+
     send()
     if (
       !this.#own.list().some(({ keepMs }) => keepMs > 0) ||
       !this.#node.awaitsOpening(VALUES_CHANNEL)
     )
       return undefined
+
     // Wait for the channel: a sensor may stop as soon as it has a peer, but the channel opens half a round trip later.
     const { clock } = this.#node
     return new Promise((resolve) => {
@@ -331,6 +340,7 @@ export class Values {
         send()
         resolve()
       }
+
       const timer = clock.timer(end)
       timer.set(clock.now() + OPENING_MS)
       this.#channel.on('enter', check)

@@ -21,11 +21,13 @@ function parse(
   const [input, output] = [new PassThrough(), new PassThrough()]
   const { signal } = new AbortController()
   const io = { input, output, errors: output, variables, signal, file: '' }
+
   const program = new Subcommand('lyre', { io, exitCode: 0 })
     .enablePositionalOptions()
     .exitOverride()
     .configureOutput({ writeErr: (text) => errors.push(text) })
     .hook('preAction', (_, subcommand) => (subcommand as Subcommand).complete())
+
   const send = program.command('send').argument('[text...]').option('--json') as Subcommand
   withNetwork(withName(send))
   const keep = (settings: Parsed['settings'], _: unknown, words: string[]) => {
@@ -33,8 +35,10 @@ function parse(
     return 0
   }
   send.setAction(keep)
+
   const look = withNetwork(withName(program.command('look') as Subcommand)) as Subcommand
   withName(look.command('again') as Subcommand).setAction(keep)
+
   try {
     program.parse([subcommand, ...args], { from: 'user' })
   } catch {

@@ -17,8 +17,10 @@ interface Lamp {
 t.test('services lists them, and call calls them', async (t) => {
   const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
   const [ada, bob] = nodes as [Lyre, Lyre]
+
   const none = await lyre(['services'], { simulation })
   t.match(none, { code: 0, text: '', errors: /none of 2 peers serves anything/ })
+
   for (const node of [ada, bob]) {
     serve(node, service<Lamp>('desk.lamp'), {
       set: (on, name) => ({ on, name, by: node.name }),
@@ -29,11 +31,13 @@ t.test('services lists them, and call calls them', async (t) => {
       reset() {},
     })
   }
+
   const list = await lyre(['services'], { simulation })
   t.match(
     list.text,
     /^NAME +UUID +SERVICES +METHODS\nada +\w{32} +desk\.lamp +level, photo, reset, set\nbob +/,
   )
+
   const json = await lyre(['services', '--json'], { simulation })
   t.match(JSON.parse(json.text), {
     reply: 'services',
@@ -47,11 +51,13 @@ t.test('services lists them, and call calls them', async (t) => {
       { name: 'bob' },
     ],
   })
+
   const call = (...args: string[]) => lyre(['call', ...args], { simulation })
   const set = await call('desk.lamp.set', 'true', 'a text', '--peer', 'bob')
   t.same([set.code, set.text, set.errors], [0, '{"on":true,"name":"a text","by":"bob"}', ''])
   t.same((await call('desk.lamp.level')).lines, ['1', '2'])
   t.same((await call('desk.lamp.reset')).lines, [])
+
   const photo = await call('desk.lamp.photo', '--json', '--peer', 'ada')
   t.same(JSON.parse(photo.text), {
     reply: 'value',

@@ -17,6 +17,7 @@ async function begin(t: Test) {
   const key = (machine: string) => ['--key', join(folder, machine, 'network.key')]
   const on = (machine: string, words: string, input = '') =>
     lyre([...words.split(' '), ...key(machine), ...flags], { input })
+
   const found = async (enforce = true) => {
     const network = await realDevices(folder, { enforce })
     const start = async (machine: string, name = machine) => {
@@ -33,6 +34,7 @@ async function begin(t: Test) {
     const hold = async (machine: string) => openMap(await start(machine), 'doors', { findMs: 0 })
     return { ...network, start, hold }
   }
+
   return { folder, flags, key, on, found }
 }
 
@@ -44,6 +46,7 @@ t.test(
     t.match(await init(), { code: 0, text: /(\w{4}-){13}\w{4}/ })
     assertPrivate(t, join(folder, 'laptop', 'network.key.device'))
     t.match(await init(), { code: 2, errors: 'is a device already' })
+
     t.match(await on('laptop', 'allow door serve,keep door,gate'), { code: 0 })
     const owner = callCommand(t, [
       'pair',
@@ -61,6 +64,7 @@ t.test(
       text: 'the device door-1 (door, light)',
     })
     t.match(await ended(owner), { code: 0, lines: { length: 2 } })
+
     const [file, copy] = [join(folder, 'cards.invite'), join(folder, 'copy')]
     await lyre(['devices', 'invite', file, '--as', 'bed', ...key('laptop')])
     copyFileSync(file, copy)
@@ -73,6 +77,7 @@ t.test(
       { code: 0, text: 'the device bed (no role)' },
     ])
     t.notOk(existsSync(copy))
+
     t.match(await on('bed', 'devices --wait 10ms'), {
       code: 0,
       text: /door-1 +\w{8} +door, light +not here[^$]*door +keep +door/,
@@ -158,24 +163,29 @@ t.test('recover shows the changes of the lost owner, and needs a decision', asyn
   network.admit('thief')
   network.admit('door')
   network.giveKey('new')
+
   const door = await network.start('door')
   const map = await openMap(door, 'doors', { findMs: 0 })
   await on('laptop', 'map set doors eve 1')
+
   const recover = (more: string) =>
     on(
       'new',
       `devices recover --without laptop --name new --wait 2s${more}`,
       `${network.recoveryKey}\n`,
     )
+
   const undecided = await recover('')
   t.match(undecided, { code: 1, text: 'Not reached: thief.', errors: 'nothing has changed' })
   const [, id] = /(\w{8}) {2}admits thief/.exec(undecided.text) ?? []
+
   t.match(await on('new', 'devices recover --drop all'), { code: 2, errors: 'with --without' })
   t.match(await recover(` --drop ${id},door --keep door --drop-entries all`), {
     code: 0,
     text: /Saved on door.*eve +1 +laptop/s,
   })
   t.same(map.entries(), [])
+
   await door.stop()
   const { devices, revoked } = JSON.parse((await on('door', 'devices --json --wait 10ms')).text)
   t.match(
@@ -190,6 +200,7 @@ t.test('the entries of a writer that loses its right are shown, and then decided
   network.allow('clerk', 'write', 'doors/*')
   for (const name of ['desk', 'till']) network.admit(name, { roles: ['clerk'] })
   network.admit('door')
+
   const [door, desk, till] = await Promise.all(['door', 'desk', 'till'].map(network.hold))
   await Promise.all([
     desk.set('ada', 1, { expiresMs: 1e6 }),
@@ -199,6 +210,7 @@ t.test('the entries of a writer that loses its right are shown, and then decided
   await Promise.all(
     [desk, till].map((map) => map.synced({ nodes: ['door'] }).then(() => map.close())),
   )
+
   t.match(await on('door', 'map set doors eve 1'), {
     code: 1,
     errors: /^lyre: door may not write doors\/eve.*\n$/,
@@ -208,11 +220,13 @@ t.test('the entries of a writer that loses its right are shown, and then decided
     text: /desk is revoked.*\nada +1 +desk .*\neve +2 +desk [^\n]*$/s,
     errors: 'still has 2 such keys',
   })
+
   t.match(await on('laptop', 'map get doors'), { text: /bob +3 .*\nStranded.*\neve +2 +desk /s })
   t.match(await on('laptop', 'map get doors eve'), { code: 1, text: /^$/, errors: 'stranded' })
   t.match(await on('laptop', 'map review --json'), {
     text: /"key":"eve","value":2,"writer":"desk"/,
   })
+
   t.match(await on('laptop', 'map review --keep-entries doors/aad --drop-entries all'), {
     code: 1,
     errors: 'doors/aad names no key, so the map doors is unchanged',
@@ -221,6 +235,7 @@ t.test('the entries of a writer that loses its right are shown, and then decided
     code: 0,
     text: 'Written again: 1. Deleted: 1. Saved on door.',
   })
+
   t.match(await on('laptop', 'allow clerk write doors/* --remove --keep-entries all'), {
     code: 0,
     text: /bob +3 +till/,

@@ -18,6 +18,7 @@ const STATE = ['--state', '/state']
 function simulate(t, seed = 1) {
   const simulation = new Simulation({ seed })
   t.teardown(() => simulation.stop())
+
   /** The simulation, with all new nodes on one machine. */
   const on = (machine) => ({
     get now() {
@@ -27,9 +28,11 @@ function simulate(t, seed = 1) {
     runUntil: simulation.runUntil.bind(simulation),
     createLyre: (options) => simulation.createLyre(options, { machine }),
   })
+
   /** Runs `lyre feed` on a machine, with its name and its state folder. */
   const feed = (machine, args, input = '') =>
     lyre(['feed', ...args, '--name', machine, ...STATE], { simulation: on(machine), input })
+
   async function open(name, options = {}, values = []) {
     const node = on(name).createLyre({ name, state: '/state' })
     await node.start()
@@ -37,12 +40,14 @@ function simulate(t, seed = 1) {
     for (const value of values) await simulation.runUntil(opened.append(value))
     return { node, feed: opened }
   }
+
   async function startReader(name) {
     const values = []
     const reader = await open(name)
     void reader.feed.read(({ value }) => values.push(value))
     return { ...reader, values }
   }
+
   return { simulation, on, feed, open, startReader }
 }
 
@@ -175,11 +180,13 @@ t.test('read prints whole values, and the next call goes on behind them', async 
 t.test('read keeps its position before a line that it could not write', async (t) => {
   const { simulation, on, feed, open } = simulate(t)
   await open('sensor', {}, [1, 2, 3])
+
   let count = 0
   const closed = Object.assign(new Error('write EPIPE'), { code: 'EPIPE' })
   const output = new Writable({ write: (_, __, done) => done(++count > 1 ? closed : null) })
   const streams = { input: new PassThrough(), output, errors: new PassThrough() }
   const { signal } = new AbortController()
+
   const machine = on('logger')
   const { createLyre } = machine
   // The subcommand is loaded in real time, so virtual time has to wait for its node.
@@ -189,6 +196,7 @@ t.test('read keeps its position before a line that it could not write', async (t
       return createLyre(options)
     }
   })
+
   const code = call(['feed', 'read', 'farm', '--name', 'logger', ...STATE], {
     ...streams,
     variables: {},

@@ -11,6 +11,7 @@ t.test('list shows leaders, missing voters, and nodes that disagree', async (t) 
   await using simulation = new Simulation({ seed: 1 })
   const list = (...flags: string[]) => lyre(['leader', 'list', ...flags], { simulation })
   t.match(await list(), { code: 0, errors: 'none of 0 peers takes part in a role' })
+
   const contend = async (name: string, role: string, voters: string[]) => {
     const node = simulation.createLyre({ name, state: `/${name}` })
     const work = ({ signal }) => new Promise((end) => signal.addEventListener('abort', end))
@@ -18,10 +19,12 @@ t.test('list shows leaders, missing voters, and nodes that disagree', async (t) 
     await simulation.runUntil(node.start())
     await simulation.run(2_000)
   }
+
   for (const name of ['a', 'b']) await contend(name, 'pump', ['a', 'b', 'c'])
   await contend('d', 'fan', ['d', 'e', 'f'])
   // The voters need this time to elect a leader.
   await simulation.run(2_000)
+
   const { lines } = await list()
   t.match(lines[0], /^ROLE +LEADER +TERM +CONTENDERS +VOTERS +MISSING$/)
   t.match(lines[1], /^fan +- +- +d +d,e,f +e,f$/)
@@ -33,6 +36,7 @@ t.test('list shows leaders, missing voters, and nodes that disagree', async (t) 
       { role: 'pump', leader: { name: String, term: Number }, missing: ['c'] },
     ],
   })
+
   await contend('g', 'pump', ['a', 'b', 'g'])
   t.match((await list()).errors, 'pump: other --voters or another --lease on g')
 })

@@ -67,6 +67,7 @@ t.test('a verb fails unless all of it has worked', async (t) => {
 t.test('keep serves a map while its programs are off, and --watch follows it', async (t) => {
   const { simulation, run, map, door } = await simulate(t)
   await run(door.map.set('limit', 20))
+
   const lines = []
   // The subcommand is loaded in real time, so virtual time waits for its node.
   const start = (words) =>
@@ -84,13 +85,16 @@ t.test('keep serves a map while its programs are off, and --watch follows it', a
       const command = callCommand(t, ['map', ...words.split(' ')], { network })
       command.process.stdout.on('data', (text) => lines.push(String(text).trim()))
     })
+
   const keeper = await start('keep doors --state /copies --name nas')
   await run(() => lines.includes('keeping doors: 1 key, also on door-1'))
+
   await run(door.node.stop())
   const watcher = await start('get doors --watch')
   await run(() => lines.includes('limit  20'))
   t.match(await map('delete doors limit'), { code: 0, text: 'Saved on nas.' })
   await run(() => lines.includes('limit  is gone'))
+
   keeper.process.kill('SIGINT')
   await run(() => watcher.errors.includes('no present node keeps the map doors now'))
 })

@@ -31,6 +31,7 @@ t.test('a wrong use ends with 2, and names the flag', async (t) => {
     const args = line.split(' ').map((word) => word.replace('FOLDER', folder))
     t.match(await lyre(['mqtt', ...args], { simulation }), { code: 2, errors: message }, line)
   }
+
   const variables = { LYRE_MQTT_SITE: 'house', LYRE_MQTT_CALL: 'lamp.set,fan' }
   const { errors } = await lyre(['mqtt', 'mqtt://127.0.0.1:1'], { simulation, variables })
   t.match(errors, 'not "fan"')

@@ -116,16 +116,20 @@ t.test('pair says what to do if it cannot begin', async (t) => {
   const { network, variables, memberKey, userKey } = await begin(t)
   const none = await lyre(['pair', ...network], { variables })
   t.match(none, { code: 2, errors: /there is no key in .*network.key. Make one with .* secure/ })
+
   const silent = await lyre(['pair', '--join', ...network], { variables })
   t.match(silent, { code: 2, errors: 'there was no answer' })
+
   const given = { variables, input: '123456' }
   const alone = await lyre(['pair', '--join', ...network, '--wait', '50ms'], given)
   t.match(alone, { code: 1, errors: /no machine of this network is pairing.* --scan/s })
   const scan = await lyre(['pair', '--join', ...network, '--scan'], given)
   t.match(scan, { code: 2, errors: 'scan refuses 127.0.0.0/8' })
   t.notOk(existsSync(userKey))
+
   const late = await lyre(['pair', ...network, '--key', memberKey, '--wait', '50ms'])
   t.match(late, { code: 1, errors: 'no machine joined in time' })
+
   for (const [args, expected] of [
     [['--from', 'x'], '--from goes with --join'],
     [['--replace'], '--replace goes with --join'],

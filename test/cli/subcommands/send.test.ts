@@ -100,6 +100,7 @@ t.test('send ends with 0 for a peer that confirms no messages', async (t) => {
     }
     new Link(socket, 'ROUTER')
   })
+
   const port = await freePort()
   const listening = ['--mailbox-port', String(port)]
   // Waits 10 s for a confirmation, which takes half a second with this clock.
@@ -111,6 +112,7 @@ t.test('send ends with 0 for a peer that confirms no messages', async (t) => {
   }
   const args = ['send', ...node, ...listening, '--wait', '20s', '--to', 'x', 'hi']
   const send = callCommand(t, args, { network })
+
   const mailbox = await connected(t, port)
   tellHello(mailbox, { endpoint: `tcp://127.0.0.1:${inboxPort}`, name: 'x' })
   const alive = setInterval(() => mailbox.tell({ type: 'ping' }), 500)

@@ -12,12 +12,14 @@ async function house(t) {
   const network = await simulatedDevices(simulation)
   network.admit('door', { roles: ['door'], nodes: ['lock'] })
   network.admit('reader', { roles: ['reader'] })
+
   const start = async (machine, options = {}) => {
     const node = network.node(machine, options)
     await node.start()
     await simulation.run(2_000)
     return node
   }
+
   const on =
     (machine) =>
     (...args) => {
@@ -35,6 +37,7 @@ async function house(t) {
       }
       return lyre(args, { simulation: there as never })
     }
+
   const lock = await start('door', { name: 'lock', state: '/state' })
   await start('reader')
   return { simulation, network, start, lock, on, command: on('laptop') }

@@ -13,6 +13,7 @@ t.test('values lists what the peers say about themselves', async (t) => {
   ada.set('picture', Uint8Array.of(1, 2, 3))
   ada.set('door', 'op\x1ben', { group: 'HOUSE' })
   bob.set('temperature', { inside: 20 })
+
   const all = await lyre(['values'], { simulation })
   t.same([all.code, all.errors], [0, ''])
   t.match(all.lines[0], /^NAME +KEY +VALUE +AGE$/)
@@ -20,8 +21,10 @@ t.test('values lists what the peers say about themselves', async (t) => {
   t.match(all.text, /\nada +picture +3 bytes +/)
   t.match(all.text, /\nbob +temperature +{"inside":20} +/)
   t.equal(all.lines.length, 4)
+
   const door = await lyre(['values', 'door', '--group', 'HOUSE'], { simulation })
   t.match(door.text, /ada +door +open +/)
+
   const json = await lyre(['values', 'picture', '--json'], { simulation })
   t.match(JSON.parse(json.text), {
     reply: 'values',
@@ -29,6 +32,7 @@ t.test('values lists what the peers say about themselves', async (t) => {
       { name: 'ada', uuid: ada.uuid, key: 'picture', value: { base64: 'AQID' }, isOld: false },
     ],
   })
+
   const none = await lyre(['values', 'humidity'], { simulation })
   t.match(none, { code: 0, text: '', errors: /none of 2 peers has a value of humidity/ })
 })
@@ -64,6 +68,7 @@ t.test('pipe sets and reads values', async (t) => {
   ada.set('temperature', 21.5)
   const heard: unknown[] = []
   ada.on('value', ({ key, value }) => heard.push([key, value]))
+
   const input = [
     { set: 'mode', value: [1] },
     { set: 'raw', value: { base64: 'AQID' } },
@@ -76,8 +81,10 @@ t.test('pipe sets and reads values', async (t) => {
   ]
     .map((command) => `${JSON.stringify(command)}\n`)
     .join('')
+
   const { code, lines } = await lyre(['pipe', '--name', 'bob'], { simulation, input })
   t.equal(code, 0)
+
   const told = lines.map((line) => JSON.parse(line))
   const temperature = { name: 'ada', key: 'temperature', value: 21.5 }
   t.match(told.filter(({ event }) => event === 'value')[0], temperature)

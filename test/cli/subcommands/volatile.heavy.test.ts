@@ -27,6 +27,7 @@ t.test(
         ...flags,
         ...node,
       ])
+
     fetch('pi')
     fetch('kiosk', '--allow-volatile')
     const { code, errors, lines } = await lyre([
@@ -37,6 +38,7 @@ t.test(
       '--json',
       ...node,
     ])
+
     t.equal(code, 0)
     t.match(errors, `lyre: on pi, ${ram}/pi is in memory (a tmpfs), so a reboot loses`)
     const warnings = lines

@@ -14,6 +14,7 @@ t.test('a long line is written as the reader takes it, and later lines wait', as
   const words = '\0\u009b€\u{1f600}'.repeat(100_000)
   const bytes = Buffer.alloc(1_000_000, 0xff)
   const content = [Buffer.from(words), bytes]
+
   output.writeLine(eventToJson({ type: 'whisper', peer: {}, content }, 7))
   const room = new MemoryLimit(1)
   output.writeLine({ words }, room)
@@ -21,6 +22,7 @@ t.test('a long line is written as the reader takes it, and later lines wait', as
   await setImmediate()
   t.ok(stream.writableLength + stream.readableLength < 500_000)
   t.ok(room.isFull)
+
   const all = text(stream)
   await output.ready()
   stream.end()

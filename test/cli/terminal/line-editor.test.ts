@@ -16,10 +16,12 @@ function startEditor(history: readonly string[] = []) {
     const candidates = CANDIDATES.filter((word) => word.startsWith(before.slice(start)))
     return { start, candidates, suffix: ': ' }
   }
+
   const editor = new Editor({ complete, history })
   const type = (text: string) => {
     for (const character of text) editor.handleKey(character, { name: character.toLowerCase() })
   }
+
   const press = (...names: string[]): Action | undefined =>
     names
       .map((each) => {
@@ -33,6 +35,7 @@ function startEditor(history: readonly string[] = []) {
         })
       })
       .at(-1)
+
   return { editor, type, press }
 }
 

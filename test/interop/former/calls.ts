@@ -31,12 +31,14 @@ t.test('nodes of both versions call each other, with what JSON can hold', async 
   const old = former.createLyre({ name: 'old', ...network })
   const lyre = createLyre({ name: 'new', ...network })
   t.teardown(() => Promise.all([old.stop(), lyre.stop()]))
+
   former.serve(old, former.service('box'), {
     echo: (data: unknown, { peer }: { peer: { name: string } }) => [data, peer.name, new Date(0)],
     count,
   })
   serve(lyre, box, { echo: (data) => [data, callContext().peer.name, new Date(0)], count })
   await Promise.all([old.start(), lyre.start()])
+
   const options = { findMs: 30_000 }
   const remotes = {
     new: use(lyre, box, options),
@@ -49,6 +51,7 @@ t.test('nodes of both versions call each other, with what JSON can hold', async 
     for await (const { length } of remote.count()) bytes += length
     t.equal(bytes, 14_000_000)
   }
+
   await t.rejects(remotes.new.echo(new Date(0)), { message: /old cannot take a Date at \[0\]/ })
   t.match(
     [...servers(lyre), ...former.servers(old)],

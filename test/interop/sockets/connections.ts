@@ -26,6 +26,7 @@ interface Cable {
 async function cableTo(t: Test, endpoint: string): Promise<Cable> {
   const commands = new Heard<string>()
   const ends = new Set<Socket>()
+
   const pass = (from: Socket, to: Socket) => {
     ends.add(from)
     from.on('error', () => {}).on('close', () => to.destroy())
@@ -34,11 +35,13 @@ async function cableTo(t: Test, endpoint: string): Promise<Cable> {
       for (const name of bytes.toString('latin1').match(/P[IO]NG/g) ?? []) commands.add(name)
     })
   }
+
   const server = createServer({ noDelay: true }, (near) => {
     const far = connect({ host: '127.0.0.1', port: Number(new URL(endpoint).port), noDelay: true })
     pass(near, far)
     pass(far, near)
   })
+
   const cut = () => {
     for (const end of ends) end.destroy()
   }
@@ -49,6 +52,7 @@ async function cableTo(t: Test, endpoint: string): Promise<Cable> {
     server.close()
     cut()
   })
+
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = server.address() as AddressInfo
   return { endpoint: `tcp://127.0.0.1:${port}`, commands, mute, cut }

@@ -67,11 +67,13 @@ export function drawScript(seed: number): Script {
   const random = new Random(seed)
   const sides = PAIRS[seed % PAIRS.length] as Script['sides']
   const [isOpen, binder] = [[false, false], random.below(2)]
+
   let count = 0
   const textsOf = (at: 0 | 1): string[] => {
     const length = sides[at].envelope === undefined ? 0 : sides[at] === REQUEST ? 1 : 2
     return Array.from({ length }, () => `m${++count}`)
   }
+
   const draw = (at: 0 | 1): Step => {
     if (isOpen[at] && sides[at].envelope && random.chance(0.55)) {
       return { at, verb: 'send', texts: textsOf(at) }
@@ -79,12 +81,14 @@ export function drawScript(seed: number): Script {
     isOpen[at] = !isOpen[at]
     return { at, verb: isOpen[at] ? 'open' : 'close' }
   }
+
   const steps: Step[] = []
   while (steps.length < 7) {
     const at = random.pick([0, 1] as const)
     if (isOpen[at] && random.chance(0.35)) {
       const other = at === 0 ? 1 : 0
       const meanwhile = Array.from({ length: 1 + random.below(3) }, () => draw(other))
+
       // No program can know of a peer that has bound and closed while it could not dial, as the reference says.
       const opened = meanwhile.findIndex(({ verb }) => verb === 'open')
       const closed = meanwhile.findLastIndex(({ verb }) => verb === 'close')
@@ -95,6 +99,7 @@ export function drawScript(seed: number): Script {
       steps.push({ at, verb: 'send', texts: textsOf(at), meanwhile })
     } else steps.push(draw(at))
   }
+
   for (const at of [0, 1] as const) if (!isOpen[at]) steps.push(draw(at))
   return { sides, binder, steps }
 }

@@ -68,6 +68,7 @@ t.test('canonicalIpv6() rejects texts that only resemble an IPv6 address', async
   ]) {
     t.equal(canonicalIpv6(text), undefined, text)
   }
+
   t.notOk(isAddress('kitchen'))
   t.ok(isAddress('10.0.0.1'))
 })
@@ -101,6 +102,7 @@ t.test('isNear() compares the given number of bits', async (t) => {
   t.ok(isNear('10.1.16.1', '192.168.0.1', 0))
   t.ok(isNear('10.1.2.3', '10.1.2.3', 32))
   t.notOk(isNear('10.1.2.2', '10.1.2.3', 32))
+
   t.ok(isNear('fd00:7::1', 'fd00:7:0:0:ffff::', 64))
   t.notOk(isNear('fd00:7::1', 'fd00:7:0:1::1', 64))
   t.ok(isNear('fd00:7::1', 'fd00:6::1', 31))
@@ -108,6 +110,7 @@ t.test('isNear() compares the given number of bits', async (t) => {
   t.notOk(isNear('kitchen', '10.0.0.1', 0))
   t.ok(isNear('fe80::1%eth0', 'fe80::2%eth0', 64))
   t.notOk(isNear('fe80::1%eth0', 'fe80::2%eth1', 64), 'of another link')
+
   for (const [address, bits, network] of [
     ['10.1.2.3', 20, '10.1.0.0/20'],
     ['10.1.2.3', 0, '0.0.0.0/0'],
@@ -117,6 +120,7 @@ t.test('isNear() compares the given number of bits', async (t) => {
   ] as const) {
     t.equal(formatNetwork(address, bits), network)
   }
+
   for (const [netmask, bits] of [
     ['255.255.240.0', 20],
     ['0.0.0.0', 0],
@@ -166,6 +170,7 @@ t.test('an IPv6 endpoint is read with and without brackets (harmony.md 2.12)', a
     t.same(parseEndpoint(formatEndpoint(host, port)), { host, port })
     t.equal(canonicalEndpoint(endpoint), formatEndpoint(host, port))
   }
+
   for (const endpoint of [
     'tcp://::1',
     'tcp://1:2:3:4',

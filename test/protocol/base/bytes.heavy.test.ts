@@ -117,6 +117,7 @@ t.test('a reader reads what a writer wrote', async (t) => {
     text4: text(200),
     bytes: fc.uint8Array({ maxLength: 300 }),
   })
+
   holds(t, 'fields of any value are read back', fields, (given) => {
     const { u8, u16, u32, text1, text4, bytes } = given
     const writer = new Writer().u8(u8).u16(u16).u32(u32).text1(text1).text4(text4).bytes(bytes)
@@ -128,6 +129,7 @@ t.test('a reader reads what a writer wrote', async (t) => {
       text1: reader.text1(),
       text4: reader.text4({ bytesMax: 1_000, rule: 'zre.md 2.6' }),
     }
+
     const same = u8 === read.u8 && u16 === read.u16 && u32 === read.u32
     const sameTexts = text1 === read.text1 && text4 === read.text4
     return same && sameTexts && toHex(reader.rest()) === toHex(bytes)

@@ -183,6 +183,7 @@ t.test(
       (steps) => {
         const sides = pair()
         const whispers: string[][] = [[], []]
+
         for (const [index, { who, what, name }] of steps.entries()) {
           const side = sides[who] as Side
           if (what === 'deliver') side.deliver(1 + (index % 3))
@@ -193,6 +194,7 @@ t.test(
             side.whisper(text)
           } else side[what as 'open' | 'close'](name)
         }
+
         settle(...sides)
         return sides.every((side, index) => {
           const heard = side.heard.filter((text) => text.startsWith('whisper'))

@@ -211,6 +211,7 @@ t.test('rights come from roles, and owners have all (device.md 7.1)', async (t) 
     roleOf('reader', ['call door.*']),
     roleOf('everyone', ['set *']),
   )
+
   const who = [LAPTOP, READER, DOOR, undefined]
   t.same(
     who.map((key) => list.standing.allows(key, 'call', 'door.open')),
@@ -220,10 +221,12 @@ t.test('rights come from roles, and owners have all (device.md 7.1)', async (t) 
     who.map((key) => list.standing.allows(key, 'set', 'x')),
     [true, true, true, false],
   )
+
   list.add([roleOf('key-only', ['join', 'call door.open'])])
   t.ok(list.standing.allows(undefined, 'call', 'door.open'))
   t.same(list.standing.deviceOf(LAPTOP)?.roles, ['owner'])
   t.equal(list.standing.deviceOf(PAPER), undefined)
+
   const cases = {
     'a*b*c': ['abc', 'a-b-c'],
     '*a*a': ['aa', 'aba', 'abba'],

@@ -68,10 +68,12 @@ function deviceOf(
     boot: new Uint8Array(8),
     isInDoubt: false,
   }
+
   const authorize = (claim: Claim | undefined) => {
     judged.push(claim)
     if (list.standing.isRevoked(claim)) throw new WireError('device.md 6.1', 'revoked')
   }
+
   const inner = new DeviceMechanism({
     inner: nullOf(side, uuid || uuidOf(pair, via)),
     side,

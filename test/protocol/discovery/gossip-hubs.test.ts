@@ -46,6 +46,7 @@ t.test('each hub and client gets our address on its own connection (gossip.md 3.
   }))
   const [bridge = '', card = ''] = homes.map(({ endpoint }) => endpoint)
   table.publish(bridge, 0, homes)
+
   const told = (localAddress: string, address = '192.168.2.10') => {
     table.handleOpen(1, { ...HUB, address, localAddress }, 0)
     const messages = effectsOf(table).flatMap((effect) =>
@@ -54,6 +55,7 @@ t.test('each hub and client gets our address on its own connection (gossip.md 3.
     table.handleClose(1)
     return messages
   }
+
   t.same(told('192.168.1.10'), [card])
   t.same(told('10.88.0.1'), [bridge])
   for (const [localAddress, address, why] of [
@@ -64,11 +66,13 @@ t.test('each hub and client gets our address on its own connection (gossip.md 3.
   ] as const) {
     t.same(told(localAddress, address), [bridge], why)
   }
+
   table.handleOpen(2, { ...HUB, localAddress: '192.168.1.10' }, 0)
   effectsOf(table)
   table.handleMessage(2, { type: 'publish', key: uuidOf(1), value: bridge, ttlMs: 0 }, 0)
   t.same(effectsOf(table), [], 'another address of ours is no mistake of the hub')
   table.handleClose(2)
+
   table.publish('tcp://203.0.113.7:7000', 0, [{ endpoint: 'tcp://203.0.113.7:7000', bits: 0 }])
   t.same(
     told('192.168.1.10'),

@@ -209,10 +209,12 @@ t.test('a false location of this node is corrected (gossip.md 3.9)', async (t) =
   drain(table)
   table.handleMessage(1, publish(1), 5_000)
   t.same(words(table), [], 'our echo')
+
   const false_ = publish(1, 0, 'tcp://10.0.0.66:1')
   for (const now of [5_000, 5_999, 6_000]) table.handleMessage(1, false_, now)
   t.same(words(table), ['1 publish 1 0', '1 publish 1 0'])
   t.match(table.diagnostics(6_000).told, { known: 1, impostor: 3, told: 0 })
+
   table.handleOpen(2, { ...HUB, leases: true }, 6_000)
   drain(table)
   const leases: [number, number][] = [
@@ -224,6 +226,7 @@ t.test('a false location of this node is corrected (gossip.md 3.9)', async (t) =
     table.handleMessage(2, publish(1, theirs, 'tcp://10.0.0.66:1'), 7_000 + 1_000 * index)
     t.same(words(table), [`2 publish 1 ${ours}`], `leased for ${theirs}`)
   }
+
   const early = new GossipTable({ uuid: uuidOf(1), ttlMs: TTL_MS, tuplesMax: 5 })
   early.handleOpen(1, HUB, 0)
   drain(early)
@@ -391,8 +394,10 @@ t.test(
     const lyre = circle.node(1)
     let connection = circle.connect(lyre, zyre)
     t.equal(lyre.stateOf(9), 'hearsay')
+
     circle.advance(TTL_MS + 1_000)
     t.equal(lyre.stateOf(9), 'gone')
+
     lyre.told.length = 0
     circle.advance(300_000)
     t.same(
@@ -400,6 +405,7 @@ t.test(
       Array(8).fill('9 news'),
       'it is tried after 30 s, and then less often',
     )
+
     circle.cut(connection)
     connection = circle.connect(lyre, zyre)
     circle.advance(1_000)
@@ -408,6 +414,7 @@ t.test(
       [['9 news'], 'gone'],
       'and after a new connection',
     )
+
     circle.advance(45 * 60_000)
     t.equal(lyre.told.length, 10)
     circle.cut(connection)
@@ -579,6 +586,7 @@ function play(table: GossipTable, list: typeof steps extends fc.Arbitrary<infer 
   const effects: GossipEffect[] = []
   const open = new Set<number>()
   let now = 0
+
   for (const { what, connection, role, leases, message, index, waitMs } of list) {
     if (what === 'open' && !open.has(connection)) {
       open.add(connection)
@@ -593,12 +601,14 @@ function play(table: GossipTable, list: typeof steps extends fc.Arbitrary<infer 
       now += waitMs
       table.handleTimeout(now)
     }
+
     for (const effect of drain(table)) {
       if (effect.type === 'close') open.delete(effect.connection)
       if (effect.type === 'send' && !open.has(effect.connection)) throw new Error('nobody is there')
       effects.push(effect)
     }
   }
+
   return effects
 }
 

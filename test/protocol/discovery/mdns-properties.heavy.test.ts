@@ -110,6 +110,7 @@ t.test('a table keeps its limits, whatever it receives', async (t) => {
     )
     return one === other
   })
+
   holds(t, 'no record is multicast twice in a second (mdns.md 4.3)', inputs, (list) => {
     const saidAt = new Map<string, number>()
     return play(list).sent.every(({ at, packet, to }) => {
@@ -123,6 +124,7 @@ t.test('a table keeps its limits, whatever it receives', async (t) => {
       })
     })
   })
+
   holds(t, 'limits hold after any sequence of inputs', inputs, (list) => {
     const tested = play(list)
     const at = tested.table.pollTimeout()

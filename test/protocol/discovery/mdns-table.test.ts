@@ -16,6 +16,7 @@ t.test('a node announces all its records three times (mdns.md 4.1)', async (t) =
   const tested = new Tested()
   tested.table.handleTimeout(0)
   t.equal(tested.table.pollTimeout(), Number.POSITIVE_INFINITY, 'not before it starts')
+
   const said = tested
     .start()
     .until(HOUR)
@@ -33,6 +34,7 @@ t.test('a node announces all its records three times (mdns.md 4.1)', async (t) =
     })
     t.equal(to, undefined, 'to everybody')
   }
+
   t.match(tested.table.diagnostics(HOUR), {
     instance: 'n1 (01010101)',
     sent: { announcements: 3, answers: tested.pulses.length / 2 },
@@ -234,6 +236,7 @@ t.test(
       const tested = settled().meet(nodeOf(2))
       tested.hear({ answers: gone }, { address: '10.1.0.3' })
       t.equal(tested.told.length, 1, 'nobody else can say it')
+
       tested.hear({ answers: gone })
       t.same(tested.told[1], 'goodbye 02', what)
       t.equal(tested.until(tested.now + 999).table.diagnostics(tested.now).instances.length, 1)
@@ -241,6 +244,7 @@ t.test(
       tested.hear({ answers: gone })
       t.equal(tested.told.length, 2, 'nobody is not there twice')
     }
+
     const back = settled()
       .meet(nodeOf(2))
       .hear({ answers: [{ ...srv, ttl: 0 }] })
@@ -300,6 +304,7 @@ t.test('an answer brings the records that are asked for next (mdns.md 4.2)', asy
       name,
     )
   }
+
   for (const [type, name] of [
     ['A', srv.name],
     ['AAAA', address.name],
@@ -331,14 +336,17 @@ t.test('no record is multicast twice in a second (mdns.md 4.3)', async (t) => {
     tested.take().map(({ at }) => at),
     [10_000],
   )
+
   const later = tested.until(12_000).take()
   t.same(
     later.map(({ at, packet }) => [at, packet.answers.length]),
     [[11_000, 2]],
   )
+
   tested.ask('TXT', srv.name).until(12_500).ask('PTR', MDNS_SERVICE)
   const [, answer] = tested.until(12_700).take()
   t.same(answer?.packet.additionals, [srv, address], 'the text was just said')
+
   const restless = new Tested().start().ask('SRV', srv.name)
   t.same(
     restless
@@ -526,6 +534,7 @@ t.test('a packet with more than 256 records is ignored (mdns.md 6.2)', async (t)
 t.test('packets of avahi are understood (mdns.md 2.5, 3.5, 4.4 and 4.6)', async (t) => {
   const vectors = loadVectors('mdns')
   const tested = settled()
+
   const hear = (name: string, port = MDNS_PORT) => {
     const { decoded } = findVector(vectors, name)
     const records = (given: readonly (MdnsRecord & { texts?: string[] })[]) =>
@@ -535,6 +544,7 @@ t.test('packets of avahi are understood (mdns.md 2.5, 3.5, 4.4 and 4.6)', async 
     tested.hear(packet, { address: '10.91.0.1', port }).until(tested.now + 2_000)
     return tested.take().filter(({ packet }) => packet.type === 'response')
   }
+
   t.same(
     hear('avahi-browse-question').map(({ packet }) => packet.answers),
     [[recordsFrom(nodeOf(1)).pointer]],
@@ -545,9 +555,11 @@ t.test('packets of avahi are understood (mdns.md 2.5, 3.5, 4.4 and 4.6)', async 
   )
   t.same(hear('avahi-probe'), [], 'it is not our name')
   t.match(hear('legacy-question', 57_745), [{ to: { port: 57_745 }, packet: { id: 0x1234 } }])
+
   hear('avahi-announcement')
   hear('avahi-goodbye')
   t.match(tested.heard, { otherNetwork: 1, malformed: 0 }, 'it is of network 21677')
+
   const other = new Tested(nodeOf(1, 21_677)).start()
   const source = { address: '10.91.0.1', port: MDNS_PORT }
   for (const name of ['avahi-announcement', 'avahi-goodbye']) {

@@ -162,6 +162,7 @@ t.test('random records are written and read as specified', async (t) => {
     const instance = instanceOf({ uuid, name }, digits)
     return isInstance(instance) && isAskable(instance) && instance.includes(uuid.slice(0, digits))
   })
+
   const networks = fc.integer({ min: 1, max: 65_535 })
   holds(
     t,
@@ -174,6 +175,7 @@ t.test('random records are written and read as specified', async (t) => {
       return read.uuid === uuid && read.network === network
     },
   )
+
   const given = fc.array(fc.oneof(fc.uint8Array({ maxLength: 60 }), names.map(utf8)))
   holds(t, 'any texts give a node or a WireError', given, (octets) => {
     try {

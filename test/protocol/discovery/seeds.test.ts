@@ -66,17 +66,20 @@ t.test('a seed is tried until it answers (harmony.md 8.5, seeds.md 2.1)', async 
   const garden = new Garden()
   t.same(garden.start(endpointOf(1)), [`dial ${endpointOf(1)}`])
   t.equal(garden.seeds.pollTimeout(), Number.POSITIVE_INFINITY, 'one dial at a time')
+
   const waits: number[] = []
   for (let attempt = 1; attempt <= 20; attempt++) {
     t.same(garden.outcome(endpointOf(1), {}), [])
     waits.push(garden.next())
     t.same(garden.lines(), [`dial ${endpointOf(1)}`])
   }
+
   for (const [index, wait] of waits.entries()) {
     const longest = Math.min(4_000, 250 * 2 ** (index + 1))
     t.ok(wait >= longest / 2 && wait <= longest, `${wait} of ${longest} ms`)
   }
   t.ok(new Set(waits.slice(-8)).size > 3, 'each wait has a length of its own')
+
   t.match(garden.seeds.diagnostics(garden.now), [
     {
       endpoint: endpointOf(1),
@@ -215,12 +218,14 @@ t.test('each address of a name is a seed (harmony.md 8.6)', async (t) => {
   const garden = new Garden()
   t.same(garden.start(NAME), ['resolve kitchen.example'])
   t.match(garden.seeds.diagnostics(0), [{ state: 'resolving', nextInMs: null, addresses: [] }])
+
   t.same(
     garden.resolved('10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.1'),
     [1, 2, 3].map((index) => `dial ${endpointOf(index)}`),
   )
   garden.outcome(endpointOf(1), { uuid: OWN })
   t.equal(garden.state, 'dialling', 'our own address is passed over')
+
   garden.outcome(endpointOf(2), { uuid: uuidOf(2), present: true })
   garden.outcome(endpointOf(3), { uuid: uuidOf(3), present: true })
   t.match(garden.seeds.diagnostics(0), [
@@ -260,6 +265,7 @@ t.test('a name is looked up repeatedly (harmony.md 8.6, seeds.md 3.1)', async (t
 t.test('addresses follow the lookups of their name (harmony.md 8.6)', async (t) => {
   const garden = new Garden()
   const addresses = () => garden.seeds.diagnostics(0)[0]?.addresses?.map(({ endpoint }) => endpoint)
+
   /** Advances time to the next lookup, while all dials fail. */
   const nextLookup = () => {
     for (;;) {
@@ -269,18 +275,22 @@ t.test('addresses follow the lookups of their name (harmony.md 8.6)', async (t) 
       for (const line of lines) garden.outcome(line.replace('dial ', ''), {})
     }
   }
+
   garden.start(NAME)
   garden.resolved('10.0.0.1', '10.0.0.2')
   garden.outcome(endpointOf(1), { uuid: uuidOf(1), present: true })
   garden.outcome(endpointOf(2), {})
+
   nextLookup()
   t.ok(garden.resolved('10.0.0.3').includes(`dial ${endpointOf(3)}`))
   t.same(addresses(), [endpointOf(3)])
+
   garden.outcome(endpointOf(3), {})
   garden.exit('goodbye')
   nextLookup()
   garden.resolved()
   t.same(addresses(), [endpointOf(3)], 'a lookup that fails changes nothing')
+
   for (let count = 0; count < 20; count++) {
     garden.next()
     const lines = garden.lines()
@@ -396,6 +406,7 @@ holds(
   (story) => {
     const garden = new Garden()
     garden.start(NAME, endpointOf(1), endpointOf(2))
+
     for (const it of story) {
       if (it.do === 'outcome') garden.outcome(it.endpoint, it)
       else if (it.do === 'resolved')
@@ -411,6 +422,7 @@ holds(
         }
         garden.now = end
       }
+
       const told = garden.seeds.diagnostics(garden.now)
       for (const { state, nextInMs } of told) {
         const isBusy = state === 'dialling' || state === 'resolving' || state === 'entered'
@@ -420,6 +432,7 @@ holds(
       const lines = garden.lines()
       expect(new Set(lines).size === lines.length, 'one dial for each')
     }
+
     return true
   },
 )

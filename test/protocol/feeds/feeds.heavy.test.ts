@@ -109,6 +109,7 @@ function createPuller(branchPositions = [], isKeeper = false, more = {}) {
 
 t.test('messages are decoded as they were, or refused (feeds.md 2.1, feeds.md 2.2)', async (t) => {
   t.same(encodeFeedMessage(want()), hex(`03 00 ${name(7)} 01 ac02 02`))
+
   const next = { epoch: name(2), epochFirst: 4, parent: name(1), age: { ms: 0, isExact: false } }
   const entries = [entry({ isJson: true, to: 'v', expiresMs: 9 })]
   t.strictSame(decodeFeedMessage(encodeFeedMessage(want())), want())
@@ -127,6 +128,7 @@ t.test('messages are decoded as they were, or refused (feeds.md 2.1, feeds.md 2.
     { type: 'done', isRelayed: false, ack: { ...ack(3), isTransient: true } },
   ])
     t.strictSame(decodeFeedMessage(Uint8Array.of(...encodeFeedMessage(message), 0)), message)
+
   t.equal(decodeFeedMessage(hex('09')), undefined)
   const wrong = [
     answer([batch(1, 0)]),
@@ -164,15 +166,18 @@ t.test('writers tell at once, and keepers in turns (feeds.md 3.1, feeds.md 6.2)'
     isFree: () => isFree,
     send: (peer, it) => sent.push(`${peer} ${it.type} ${it.logs?.length ?? it.isRelayed}`),
   })
+
   const after = (act) => {
     act()
     return sent.splice(0)
   }
+
   for (const peer of ['a', 'b', 'c']) announcer.handleHello(peer, peer !== 'c')
   t.same(
     after(() => announcer.announceLogs()),
     ['a have 2', 'b have 2'],
   )
+
   logs = logs.map((it) => ({ ...it, epochRanges: [epochRange(1, 1, 10)] }))
   t.same(
     after(() => announcer.announceLogs()),
@@ -190,6 +195,7 @@ t.test('writers tell at once, and keepers in turns (feeds.md 3.1, feeds.md 6.2)'
     after(() => ['a', 'c'].map((peer) => announcer.announceLog(peer, name(7)))),
     ['a have 1'],
   )
+
   own = [ack(1)]
   t.same(
     after(() => announcer.sendAcks()),
@@ -199,12 +205,14 @@ t.test('writers tell at once, and keepers in turns (feeds.md 3.1, feeds.md 6.2)'
     after(() => announcer.sendAcks(['b', 'x'], true)),
     ['b done false'],
   )
+
   logs = logs.slice(0, 1)
   relayed = many(99, (index) => ack(1, `r${index}`))
   t.has(
     after(() => announcer.handleTimeout(1_000)),
     ['a have 0', 'a done true'],
   )
+
   announcer.handleExit('b')
   isFree = false
   t.same(
@@ -220,13 +228,16 @@ t.test('a WANT waits for its entries, and limits them (feeds.md 3.2, feeds.md 3.
   for (const it of [want({ log: name(1) }), want(), want({ id: 2, from: 10 })])
     wants.handleWant('a', it, 0)
   t.equal(wants.take('a'), undefined)
+
   tips[name(7)] = 400
   t.same([[...wants.peers], wants.take('a').id, wants.take('a')], [['a'], 2, undefined])
   wants.handleExit('a')
   t.equal(wants.take('a'), undefined)
+
   const counts = (credit) =>
     withinCredit([batch(1, 2), batch(3, 1)], credit).map((it) => it.entries.length)
   t.same([1, 100, 999].map(counts), [[1], [2], [2, 1]])
+
   const progress = new FetchProgress()
   for (const it of [want(), want({ from: 999, credit: 0 }), want({ from: 5, isKeeper: true })])
     progress.handleWant('a', 'valve', it)
@@ -309,9 +320,11 @@ t.test(
         ranges: [range(3, 9)],
       }),
     ])
+
     t.same([poll(0), poll(3_000)], [[], ['k mark 6']])
     t.same(reply('k', 1, [], 3_000, { epochRange: epochRange(2, 6, 8) }), ['k from 6'])
     t.same(poll(10_000), [{ type: 'missing', writer: 'w', count: 2 }])
+
     have('k', [log({ id: name(8), isOwn: false })], [name(7), name(1)])
     have('w', [log()])
     t.same(
@@ -323,6 +336,7 @@ t.test(
       [['w from 1'], [], ['k from 1']],
     )
     t.same(poll(13_000), ['w from 1'])
+
     reply(
       'w',
       5,
@@ -375,6 +389,7 @@ t.test('damage is declared when the keepers are here, or late (feeds.md 5.3)', a
       ranges: [range(10, 10)],
     }),
   ]
+
   losses.handleKeeper('barn', 'k')
   losses.handleExit('k')
   t.same(
@@ -384,11 +399,13 @@ t.test('damage is declared when the keepers are here, or late (feeds.md 5.3)', a
       [[], []],
     ],
   )
+
   const [word] = losses.describe(logs, losses.pollTimeout())
   t.same(
     [log(), word, { ...word, isOwn: false }].map((it) => carrier.handleLog(it)),
     [false, true, false],
   )
+
   const copies = [stored({ isOwn: false, ranges: [range(5, 9)] })]
   t.has(carrier.describe(copies, 0), [{ deleted: [range(1, 3)], lost: [range(4, 4)] }])
   t.equal(carrier.describe(copies, 0)[0], carrier.describe(copies, 1)[0])

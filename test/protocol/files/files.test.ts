@@ -84,6 +84,7 @@ t.test(
       `${'a/'.repeat(51)}a`,
     )
     for (const name of wrong) t.notOk(isFileName(name), JSON.stringify(name))
+
     for (const name of [
       'a',
       '.a',
@@ -95,11 +96,13 @@ t.test(
     ]) {
       t.ok(isFileName(name), name)
     }
+
     const manifest = encodePlainManifest({
       files: [{ name: '../a', bytes: 0 }],
       hashes: new Uint8Array(),
     })
     t.throws(() => decodeManifest(manifest), { rule: 'files.md 2.3' })
+
     const long = (bytes: number) => `${'a'.repeat(199)}/`.repeat(5).padEnd(bytes, 'a')
     t.same([isFileName(long(1_024)), isFileName(long(1_025))], [true, false])
   },
@@ -143,6 +146,7 @@ t.test('a live value is an offer only if all its fields are right (files.md 2.5)
   const offer = { id: ID, at: 5, source: false, name: 'a', from: 'ada', ...size, full: false }
   t.same(readOffer(offer), offer)
   t.same(readOffer({ ...offer, full: true, source: 1, more: 1 }), { ...offer, full: true })
+
   for (const wrong of [
     undefined,
     null,
@@ -160,11 +164,13 @@ t.test('a live value is an offer only if all its fields are right (files.md 2.5)
   ]) {
     t.equal(readOffer(wrong), undefined)
   }
+
   const series = ID.slice(32)
   t.equal(groupOfOffer(offerKey(series, 'A/\nB')), 'A/\nB')
   for (const key of [`lyre/files/${series}/`, `lyre/files/${series.slice(1)}/A`, 'door']) {
     t.equal(groupOfOffer(key), undefined)
   }
+
   t.ok(isNewer({ ...offer, at: 6 }, offer), 'files.md 2.6')
   t.ok(isNewer({ ...offer, id: 'f'.repeat(64) }, offer))
   t.notOk(isNewer(offer, offer))
@@ -188,7 +194,9 @@ t.test(
       [{ type: 'taken', id: ID, piece: 1 }, [Uint8Array.of(7, ...id, 0, 0, 0, 1)]],
       [{ type: 'problem', id: ID, problem: 'no-rights' }, [Uint8Array.of(8, ...id, 4)]],
     ]
+
     t.match(decodeFilesMessage([Uint8Array.of(8, ...id, 99)]), { problem: 'other' })
+
     const refused = { name: 'WireError', rule: 'files.md 3.1' }
     for (const [message, frames] of messages) {
       t.same(encodeFilesMessage(message), frames)
@@ -198,6 +206,7 @@ t.test(
       t.throws(() => decodeFilesMessage([Uint8Array.of(...head, 0), ...rest]), refused)
       t.throws(() => decodeFilesMessage([...frames, content]), refused)
     }
+
     t.throws(() => decodeFilesMessage([]), refused)
     const [head = content] = messages[3]?.[1] ?? []
     for (const bytes of [0, 65_537]) {

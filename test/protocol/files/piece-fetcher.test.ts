@@ -114,6 +114,7 @@ t.test('pieces of a holder that fails are requested from others (files.md 4.4)',
     },
     (fetcher) => fetcher.handleTimeout(15_000),
   ]
+
   for (const [index, act] of fail.entries()) {
     const { fetcher, take } = create(list(1, 1))
     fetcher.handleHolder('a', 1, 0)
@@ -122,17 +123,20 @@ t.test('pieces of a holder that fails are requested from others (files.md 4.4)',
     t.equal(fetcher.pollTimeout(), 15_000)
     fetcher.handleTimeout(14_999)
     t.same(take(), [])
+
     act(fetcher)
     const effects = take()
     t.same(requested(effects), ['b'])
     t.same(requested(effects, 'cancel'), index === 3 ? ['a'] : [])
   }
+
   const { fetcher, take } = create(list(2, 1))
   fetcher.handleExit('x', 0)
   fetcher.handleRefusal('x', 0, 0)
   fetcher.handlePieces('x', new Uint8Array(), 0)
   fetcher.handleHolder('a', 2, 0)
   take()
+
   fetcher.close()
   t.same(requested(take(), 'cancel'), ['a', 'a'])
   t.equal(fetcher.pollTimeout(), Number.POSITIVE_INFINITY)
@@ -181,11 +185,13 @@ function swarm(seed: number): { readonly now: number; readonly sent: number } {
     state = (Math.imul(state, 1_103_515_245) + 12_345) & 0x7fffffff
     return (state >> 8) % max
   }
+
   const pieces = list(40, 3)
   const full = PieceSet.from(new Uint8Array(5).fill(255), 40)
   const nodes = ['p', 'q', 'r', 's'].map((uuid, index) => {
     return { uuid, ...create(pieces, { held: index === 0 ? full : new PieceSet(40), seed: index }) }
   })
+
   let now = 0
   let sent = 0
   const mail: (() => void)[] = []
@@ -197,6 +203,7 @@ function swarm(seed: number): { readonly now: number; readonly sent: number } {
         if (random(200) === 0) fetcher.handleExit(other.uuid, now)
         else if (random(10) === 0) fetcher.handleHolder(other.uuid, other.held.size, now)
       }
+
       for (const effect of take()) {
         if (effect.type === 'write') mail.push(() => fetcher.handleWritten(effect.piece, now))
         else if (random(50) > 0) {
@@ -222,8 +229,10 @@ function swarm(seed: number): { readonly now: number; readonly sent: number } {
         }
       }
     }
+
     for (const act of mail.splice(0)) act()
   }
+
   return { now, sent }
 }
 

@@ -123,6 +123,7 @@ t.test(
     }
     const bare = { series: 'b'.repeat(32), name: 'app', hasCheck: true, hasTrial: false }
     const stop = { mark: MARK, id: idOf(3), at: 6, reason: 'why' }
+
     const value = {
       ...bare,
       current,
@@ -133,17 +134,20 @@ t.test(
       stop,
     }
     t.same(readMachine(value), value)
+
     const wrong = {
       current: { id: 1 },
       answer: { ...answer, state: 'x' },
       stop: { ...stop, at: '6' },
     }
     t.same(JSON.parse(JSON.stringify(readMachine({ ...bare, ...wrong }))), bare)
+
     const short = { answer: { mark: MARK, state: 'waiting' }, stop: { ...stop, reason: 1 } }
     t.match(readMachine({ ...bare, ...short }), {
       answer: { aside: undefined },
       stop: { reason: '' },
     })
+
     t.same([readMachine(null), readMachine({ ...bare, name: 1 })], [undefined, undefined])
     t.same(
       [groupOfMachine(machineKey(5, 'a/b')), groupOfMachine('lyre/files/x/G')],

@@ -109,6 +109,7 @@ t.test('a link stays inside its shared folder at each step (files.md 2.8)', asyn
     'a/circle': 'circle',
     'a/long': 'x/'.repeat(300),
   }
+
   const links = Object.entries({ ...inside, ...outside }).map(([name, target]) => ({
     name,
     target,

@@ -45,13 +45,16 @@ t.test('values that JSON does not have arrive readably (log.md 4.4)', async (t) 
     readonly pin = 4
   }
   class Lock {}
+
   const circle: { self?: unknown } = {}
   circle.self = circle
   const shared = { a: 1 }
   const { proxy, revoke } = Proxy.revocable({}, {})
   revoke()
+
   t.equal(jsonFor(undefined), '')
   t.match(arrived({ proxy }), { proxy: /^\[unreadable: TypeError/ })
+
   for (const [value, wanted] of [
     [new Map([['north', 21]]), { north: 21 }],
     [new Map([[1, 'one']]), [[1, 'one']]],
@@ -79,6 +82,7 @@ t.test('values that JSON does not have arrive readably (log.md 4.4)', async (t) 
   ]) {
     t.strictSame(arrived({ value, other: 1 }), { value: wanted, other: 1 })
   }
+
   const fields = Object.defineProperty({ other: 1 }, 'bad', { get: tantrum, enumerable: true })
   t.same(arrived(fields), { other: 1, bad: '[unreadable: Error: a tantrum]' })
   t.same(arrived(new Set([1])), { value: [1] })

@@ -33,6 +33,7 @@ function create(recordsMax = 100) {
   const run = runOf(NODE, recordsMax)
   const courier = new LogCourier(run)
   const collector = new LogCollector({ level: 'info', holdMs: 0, heldMax: 1e4, nodesMax: 10 })
+
   const world = {
     ...{ run, courier, collector, now: 0, todayMs: TODAY },
     peer: { uuid: NODE, address: '10.0.0.1', stableId: ID, contact: 1 },
@@ -380,6 +381,7 @@ t.test('the last words of a run come before the restart (log.md 6.6, 7.7, 8.1)',
     world.log(ERROR, 'out of memory', former)
     world.now += HOUR_MS
     world.courier.setEarlierRuns(carry([former], boot))
+
     const events = world.deliver()
     t.has(
       events.find(({ record }) => record),

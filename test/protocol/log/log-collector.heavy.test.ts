@@ -312,10 +312,12 @@ t.test('a quiet PUB gets a PING, and is closed without an answer (log.md 6.10)',
   t.equal(collector.pollTimeout(), Number.POSITIVE_INFINITY)
   collector.handleOpen(9, ABOUT, instant)
   t.equal(collector.pollTimeout(), Number.POSITIVE_INFINITY, 'it does not know PING')
+
   for (const connection of [1, 2, 3]) {
     collector.handleOpen(connection, { ...ABOUT, answers: true }, instant)
   }
   askedOf(collector)
+
   /** Advances time to an instant, timer by timer. */
   const sweep = (to: number): string[] => {
     const asked: string[] = []
@@ -325,24 +327,30 @@ t.test('a quiet PUB gets a PING, and is closed without an answer (log.md 6.10)',
     }
     return asked
   }
+
   collector.handleTimeout(1_499)
   t.equal(collector.pollTimeout(), 1_500, 'too early, nothing happens')
   t.same(sweep(5_000), [])
+
   come(collector, { sequence: 1 }, 5_000, 2)
   linesOf(collector)
   t.same(sweep(11_000), ['10500: ping 1', '10500: ping 3'])
+
   collector.handleAnswer(1, 12_000)
   collector.handleAnswer(7, 12_000)
   t.same(sweep(20_000), ['15500: ping 2'])
+
   come(collector, { sequence: 2 }, 20_000, 2)
   linesOf(collector)
   t.same(sweep(21_000), ['20500: close 3'])
   collector.handleClose(3)
+
   // The collector did not run meanwhile, and cannot know what arrived.
   t.same(sweep(23_000), ['22500: ping 1'])
   collector.handleTimeout(60_000)
   t.same(askedOf(collector).sort(), ['ping 1', 'ping 2'])
   t.same(sweep(70_000), ['70000: close 1', '70000: close 2'])
+
   for (const connection of [1, 2]) collector.handleClose(connection)
   collector.handleTimeout(71_000)
   t.equal(collector.pollTimeout(), Number.POSITIVE_INFINITY, 'there is nobody to ask')

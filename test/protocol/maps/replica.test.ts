@@ -285,6 +285,7 @@ t.test('a holder names the first value that it would hide (maps.md 6.4)', async 
   const objectTo = ({ key }) => (key.startsWith('bad') ? 'too hot' : undefined)
   const [holder, writer] = [network.add('a', { objectTo }), network.add('b')]
   network.meet(holder, writer)
+
   const verdictOn = (...keys) => {
     writer.replica.propose(
       [holder.uuid],
@@ -293,8 +294,10 @@ t.test('a holder names the first value that it would hide (maps.md 6.4)', async 
     network.deliver()
     return writer.replica.holders()[0].verdict
   }
+
   t.equal(verdictOn('good'), 'accepted')
   t.same(verdictOn('good', 'bad1', 'bad2'), { key: 'bad1', reason: 'too hot' })
+
   network.drops = ({ type }) => type === 'check'
   verdictOn('good')
   network.say(holder, writer, { type: 'checked', number: 1 })
@@ -303,6 +306,7 @@ t.test('a holder names the first value that it would hide (maps.md 6.4)', async 
     ['pending', {}],
     'an old answer is none',
   )
+
   const large = {
     type: 'check',
     number: 1,

@@ -53,6 +53,7 @@ t.test('a request names parts, or all of them if it is empty (mqtt.md 7.4)', asy
 t.test('a ledger sums the last messages of the nodes that are online', async (t) => {
   const retainedHashes = new RetainedHashes()
   const retain = (rest, message) => retainedHashes.handleRetained(`${NODE}/${rest}`, message)
+
   retain('info', body('{}'))
   retain('value/a', body('1'))
   retain('value/a', body('2'))
@@ -60,15 +61,18 @@ t.test('a ledger sums the last messages of the nodes that are online', async (t)
   retain('value/b', EMPTY)
   retainedHashes.handleRetained('lyre/barn/status', encodeStatus(true))
   t.same(retainedHashes.digest(), digestOf([]))
+
   retain('status', encodeStatus(true))
   const info = hashOfMessage(`${NODE}/info`, body('{}'))
   const values = hashOfMessage(`${NODE}/value/a`, body('2'))
   t.same(retainedHashes.digest(), digestOf([{ name: 'stable', info, values }]))
+
   const has = (rest, message) => retainedHashes.has('stable', `${NODE}/${rest}`, message)
   t.same(
     [has('value/a', body('2')), has('value/a', EMPTY), has('value/b', EMPTY)],
     [true, false, true],
   )
+
   retain('value/a', EMPTY)
   retain('status', encodeStatus(false))
   retainedHashes.prune(() => true)

@@ -95,6 +95,7 @@ t.test(
       nothing: null,
       room: { 'a"}}\ud800': 1, deep: { b: 2 } },
     })
+
     t.match(entities, [
       {
         platform: 'binary_sensor',
@@ -174,6 +175,7 @@ t.test('a wrong hint is ignored with its cause (home-assistant.md 3.2)', async (
     [{ state_class: 'measurement_angle' }, /measurement_angle has to be °/],
     [{ device_class: 'timestamp', state_class: 'total' }, /timestamp has no state_class/],
   ]
+
   for (const [hint, cause] of wrong) {
     const { messages, problems } = plan({ a: 1 }, { a: hint })
     t.match(problems, [cause])

@@ -420,6 +420,7 @@ t.test('a forgotten peer may count our earlier HELLO (harmony.md 5.19)', async (
     machine.tokens.set(1, 'ours')
     machine.discover(greeted)
     t.same(machine.up(1, uuidOf(greeted), { contact }), ['send 1 hello 1'])
+
     forget(machine)
     machine.settle()
     machine.tokens.set(-1, 'token')
@@ -428,6 +429,7 @@ t.test('a forgotten peer may count our earlier HELLO (harmony.md 5.19)', async (
     t.match(machine.at(machine.now + 2_000).join(), 'send -1 hello 1')
     return exitsOf(machine.continue(-2, 1, { read: 1 }))
   }
+
   const hint = (peer: number) => (machine: Machine) =>
     machine.harmony.handleGoodbyeHint(uuidOf(peer), machine.now)
   const expire = (machine: Machine) => machine.at(50_000)
@@ -435,6 +437,7 @@ t.test('a forgotten peer may count our earlier HELLO (harmony.md 5.19)', async (
     harmony.stop()
     harmony.start(endpointOf(100))
   }
+
   t.same(exitsAfter(hint(1)), ['exit p1 link'], 'after a goodbye beacon')
   t.same(exitsAfter(expire), ['exit p1 link'], 'after the expired timeout')
   t.same(exitsAfter(restart), ['exit p1 link'], 'after this node has stopped')

@@ -82,10 +82,12 @@ t.test(
       ['b', 'reader'],
     ])
     const machine = machineWith(names)
+
     enter(machine, 1, MARKED, 'a')
     enter(machine, 2, OTHER, 'b')
     t.match(machine.harmony.peer(MARKED), { name: 'door/p1', device: { name: 'door' } })
     t.equal(machine.harmony.claimOf(OTHER)?.id, 'b')
+
     const exits = () => {
       machine.harmony.reconsider(machine.now)
       return machine
@@ -95,10 +97,12 @@ t.test(
         )
     }
     t.same(exits(), [])
+
     names.set('a', 'gate').delete('b')
     t.same(exits(), ['door/p1 restart', 'reader/p2 refused'])
     exits()
     t.equal(machine.harmony.claimOf(OTHER), undefined, 'the refused one is forgotten')
+
     machine.link(-3, { ...UP, uuid: uuidOf(3), address: '10.0.0.3' })
     t.ok(
       machine.say(-3, helloOf(3), 1).includes('close -3'),

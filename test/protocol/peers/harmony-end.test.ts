@@ -139,6 +139,7 @@ t.test('each cause of an exit has its reason (harmony.md 6.1 and 6.2)', async (t
     while (machine.whisper(1, 'hi') > 0);
     return machine.settle()
   }
+
   for (const [cause, again, happens] of [
     ['goodbye', false, (machine) => machine.say(-1, GOODBYE)],
     ['expired', false, (machine) => machine.at(30_000)],
@@ -152,6 +153,7 @@ t.test('each cause of an exit has its reason (harmony.md 6.1 and 6.2)', async (t
     const machine = new Machine()
     machine.enter(1)
     machine.at(2_000)
+
     const lines = happens(machine).filter((text) => text.startsWith('exit'))
     t.same(lines, [cause === 'limit' ? 'exit p1 limit lost 131072' : `exit p1 ${cause}`])
     const dials = machine.at(machine.now + 100).filter((text) => text.startsWith('dial'))
@@ -214,22 +216,27 @@ t.test('a node that stops asks foreign peers what they have read (harmony.md 6.6
   machine.discover(2)
   machine.up(2, uuidOf(2))
   machine.greet(-2, 2)
+
   const ask = () => {
     machine.harmony.askForeign()
     return machine.lines()
   }
+
   t.same(ask(), [], 'nothing was said')
   t.notOk(machine.harmony.awaited)
+
   machine.whisper(1, 'a')
   machine.whisper(2, 'a')
   machine.settle()
   t.same(ask(), ['send 1 ping 3'], 'peer 2 is a Lyre: it reads everything before our GOODBYE')
   t.ok(machine.harmony.awaited)
   t.same(ask(), [], 'once')
+
   machine.whisper(1, 'too late')
   machine.say(-1, { type: 'ping-ok' })
   t.notOk(machine.harmony.awaited, 'what is said later is not waited for')
   t.same(ask(), ['send 1 ping 5'])
+
   machine.lost(-1)
   t.notOk(machine.harmony.awaited, 'nor is a peer that is gone')
 })

@@ -221,6 +221,7 @@ t.test('our status counts modulo 256, that of zyre.js modulo 255 (harmony.md 4.3
     t.equal(machine.count('wrong-status'), wrong)
     t.equal(state(machine), 'entered')
   }
+
   const machine = new Machine()
   machine.enter(1)
   const told: number[] = []
@@ -527,6 +528,7 @@ t.test('the captured messages of a C Zyre node are accepted (harmony.md 4.1)', a
   const identity = fromHex(hex.slice(hex.indexOf('01a80a'), hex.indexOf('01a80a') + 34))
   const reader = new FrameReader()
   reader.add(fromHex(hex.slice(hex.indexOf('0028aaa101'))))
+
   const machine = new Machine()
   machine.join('VOTE')
   const lines = machine.up(-1, decodeIdentity(identity), { address: '10.78.0.2' })
@@ -535,6 +537,7 @@ t.test('the captured messages of a C Zyre node are accepted (harmony.md 4.1)', a
     lines.push(...machine.say(-1, message, message.sequence))
     if (message.type === 'hello') lines.push(...machine.up(1))
   }
+
   t.same(lines, [
     'hold -1',
     'dial 1 tcp://10.78.0.2:6001',

@@ -236,13 +236,16 @@ t.test('a group can have its own overflow policy (harmony.md 7.8)', async (t) =>
   const machine = new Machine({ overflow, limits: { queueMessagesMax: 8 } })
   machine.enter(1, { groups: ['NEW', 'OLD'] })
   machine.stalled.add(1)
+
   const shout = (group: string, count: number) =>
     Array.from({ length: count }, (_, index) => machine.shout(group, `${group} ${index}`))
   t.same(shout('NEW', 6), [1, 1, 1, 1, 0, 0])
   t.same(shout('OLD', 2), [0, 0], 'none of its own to leave out')
+
   machine.stalled.clear()
   machine.harmony.handleLink(1, { type: 'lost', reason: '' }, machine.now)
   machine.now += 1_000
+
   const other = new Machine({ overflow, limits: { queueMessagesMax: 8 } })
   other.enter(1, { groups: ['NEW', 'OLD'] })
   other.stalled.add(1)
@@ -250,6 +253,7 @@ t.test('a group can have its own overflow policy (harmony.md 7.8)', async (t) =>
   t.same(other.settle(), [], 'nobody exits')
   t.match(other.diagnostics().messages, { sent: 9, waiting: 4, dropped: 5 })
   t.match(other.diagnostics().counters, { 'drop-oldest': 5 })
+
   other.stalled.clear()
   other.whisper(1, 'behind')
   const polled: (string | undefined)[] = []

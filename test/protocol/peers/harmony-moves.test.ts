@@ -50,9 +50,11 @@ t.test('a peer on two networks is asked when one becomes quiet (harmony.md 5.5)'
   const other = 'tcp://10.0.9.1:1'
   const machine = new Machine()
   machine.enter(1)
+
   machine.at(900)
   machine.discover(1, other)
   t.same(machine.say(-1, PING_OK), [], 'it answers, so it is there too')
+
   for (let second = 1; second <= 10; second++) {
     machine.at(900 + 1_000 * second)
     machine.discover(1)
@@ -62,6 +64,7 @@ t.test('a peer on two networks is asked when one becomes quiet (harmony.md 5.5)'
     machine.at(at)
     t.same(machine.discover(1, other), [])
   }
+
   machine.at(13_900)
   t.match(machine.discover(1, other), [/^send 1 ping/])
   machine.say(-1, PING_OK)
@@ -69,12 +72,14 @@ t.test('a peer on two networks is asked when one becomes quiet (harmony.md 5.5)'
     machine.at(900 + 1_000 * second)
     t.notMatch(machine.discover(1, other).join(), 'ping', 'that it is not heard at home is known')
   }
+
   machine.discover(1)
   for (const second of [20, 21, 22]) {
     machine.at(900 + 1_000 * second)
     const said = machine.discover(1, other).join()
     t.equal(/ping/.test(said), second === 22, 'since it was, it is asked anew')
   }
+
   machine.say(-1, PING_OK)
   for (let second = 23; second <= 40; second++) {
     machine.at(900 + 1_000 * second)
@@ -148,6 +153,7 @@ t.test('each peer gets our address on its own network (harmony.md 2.11)', async 
     ],
     0,
   )
+
   const told = (peer: number, endpoint: string, localAddress = '') => {
     machine.discover(peer, endpoint)
     machine.at(machine.now + 1_000)
@@ -158,15 +164,18 @@ t.test('each peer gets our address on its own network (harmony.md 2.11)', async 
     }
     return undefined
   }
+
   t.equal(told(1, 'tcp://10.0.0.9:9'), 'tcp://10.0.0.5:2', 'the smallest network')
   t.equal(told(2, 'tcp://10.7.0.9:9'), 'tcp://10.9.0.5:3')
   t.equal(told(3, 'tcp://172.16.0.9:9'), home, 'the first where none is near')
+
   // As C Zyre writes it, and without the zone (harmony.md 2.12).
   t.equal(told(4, 'tcp://[fe80::9%eth1]:9'), 'tcp://fe80::6:5', 'of two links the one it is on')
   t.equal(told(5, 'tcp://[fd00:8::9]:9'), 'tcp://fd00:8::5:7')
   t.equal(told(6, 'tcp://[2001:db8::9]:9'), 'tcp://fd00:7::5:6', 'the first of its family')
   t.equal(told(7, 'tcp://[fe80::9%eth7]:9'), 'tcp://fd00:7::5:6', 'which is not link-local')
   t.equal(told(8, 'tcp://kitchen:9'), home)
+
   t.equal(
     told(9, 'tcp://172.16.0.10:9', '10.9.0.5'),
     'tcp://10.9.0.5:3',

@@ -177,6 +177,7 @@ class Life {
         this.harmony.start(endpointOf(0))
         break
     }
+
     this.wait(0)
     this.#check()
   }
@@ -328,24 +329,29 @@ class Life {
     expect(peers.length <= LIMITS.peersMax, 'peersMax')
     expect(arrivals <= LIMITS.arrivalsMax, 'arrivalsMax')
     expect(dials <= 2 * LIMITS.dialsMax, 'dialsMax')
+
     const { sent, waiting, unconfirmed, confirmed, lost, dropped, waitingBytes } = messages
     expect(sent === waiting + unconfirmed + confirmed + lost + dropped, 'each message is counted')
     expect(Math.min(sent, waiting, unconfirmed, confirmed, lost, dropped) >= 0, 'no count below 0')
+
     // The largest message of each mailbox is not counted.
     expect(waitingBytes <= LIMITS.queueTotalBytesMax + 2 * LIMITS.peersMax, 'queueTotalBytesMax')
     for (const { waiting, waitingBytes } of peers) {
       expect(waiting <= LIMITS.queueMessagesMax, 'queueMessagesMax')
       expect(waitingBytes <= LIMITS.queueBytesMax + 2 * 2, 'queueBytesMax')
     }
+
     expect(dials === this.witness.dials, 'dials are those in flight')
     expect(connections === this.witness.connections.size, 'connections are those that are open')
     for (const { groups } of peers) expect(groups.length <= LIMITS.peerGroupsMax, 'peerGroupsMax')
+
     const present = peers.filter(({ state }) => /entered|evasive|silent/.test(state))
     expect(present.length === this.witness.present.size, 'who is there has entered')
     for (const { uuid, groups } of present) {
       const told = this.witness.present.get(uuid) ?? new Set()
       expect(groups.join() === [...told].join(), 'groups are those that were told')
     }
+
     this.log.push(`${this.#now} ${this.harmony.pollTimeout()}`)
   }
 }

@@ -127,13 +127,16 @@ t.test('a peer dialled in vain gives way to any other (harmony.md 7.1, W13)', as
   machine.discover(1)
   machine.discover(2)
   t.same(machine.discover(3), [])
+
   machine.lost(2)
   t.same(machine.discover(3), ['dial 3 tcp://10.0.0.3:49152'])
   t.same(machine.discover(2), [])
   t.match(machine.diagnostics().counters, { 'stranger-evicted': 1, 'peers-limit': 2 })
+
   t.same(machine.greet(-1, 1), ['hold -1'])
   t.same(machine.lost(1), [])
   t.same(machine.discover(2), ['close -1', 'dial 4 tcp://10.0.0.2:49152'], 'a HELLO is no proof')
+
   machine.up(4)
   machine.greet(-2, 2)
   machine.say(-2, PING_OK, 9)

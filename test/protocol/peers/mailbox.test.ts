@@ -111,6 +111,7 @@ t.test('an epoch begins with the messages that never left (harmony.md 5.9)', asy
   mailbox.open()
   for (const text of ['a', 'b', 'c', 'd']) mailbox.push(whisper(text))
   mailbox.push(letter(PING))
+
   mailbox.poll()
   mailbox.poll()
   const mark = mailbox.mark()
@@ -119,13 +120,16 @@ t.test('an epoch begins with the messages that never left (harmony.md 5.9)', asy
   t.match(tally, { sent: 4, waiting: 2, unconfirmed: 1, confirmed: 1, waitingBytes: 2 })
   t.notOk(mailbox.settled)
   t.equal(mailbox.unconfirmed, 1)
+
   t.equal(mailbox.forsake(), 1)
   t.equal(mailbox.forsake(), 0, 'lost once')
+
   mailbox.begin(HELLO)
   t.match(tally, { sent: 4, waiting: 2, unconfirmed: 0, confirmed: 1, lost: 1 })
   t.same(poll(mailbox), ['hello 1'])
   mailbox.open()
   t.same(poll(mailbox), ['whisper c 2', 'whisper d 3'])
+
   mailbox.confirm(mark)
   t.equal(mailbox.unconfirmed, 2, 'an old answer says nothing')
   mailbox.confirm(mailbox.mark())
@@ -143,6 +147,7 @@ t.test('the answer to a PING of ZRE confirms what was sent before (harmony.md 5.
   const { mailbox, tally } = create()
   mailbox.begin(HELLO)
   mailbox.open()
+
   mailbox.push(whisper('a'))
   mailbox.push(letter(PING))
   mailbox.push(whisper('b'))
@@ -150,6 +155,7 @@ t.test('the answer to a PING of ZRE confirms what was sent before (harmony.md 5.
   poll(mailbox)
   mailbox.confirmPing()
   t.match(tally, { confirmed: 1, unconfirmed: 1 })
+
   mailbox.push(whisper('c'))
   mailbox.push(letter(PING))
   poll(mailbox)
@@ -157,6 +163,7 @@ t.test('the answer to a PING of ZRE confirms what was sent before (harmony.md 5.
   t.match(tally, { confirmed: 2, unconfirmed: 1 }, 'the second answer is to the second PING')
   mailbox.confirmPing()
   t.match(tally, { confirmed: 3, unconfirmed: 0 })
+
   mailbox.confirmPing()
   mailbox.begin(HELLO)
   mailbox.push(whisper('d'))
@@ -171,15 +178,18 @@ t.test('content is followed by one PING of ZRE (harmony.md 5.8)', async (t) => {
   mailbox.begin(HELLO)
   mailbox.open()
   t.notOk(mailbox.ask())
+
   mailbox.push(whisper('a'))
   mailbox.push(letter(PING))
   mailbox.ask()
   mailbox.ask()
   t.same(poll(mailbox), ['hello 1', 'whisper a 2', 'ping 3', 'ping 4'])
+
   mailbox.confirmPing()
   t.ok(mailbox.asked, 'the first answer is to the PING before')
   mailbox.confirmPing()
   t.notOk(mailbox.asked)
+
   mailbox.push(whisper('b'))
   mailbox.ask()
   mailbox.begin(HELLO)
@@ -187,6 +197,7 @@ t.test('content is followed by one PING of ZRE (harmony.md 5.8)', async (t) => {
   mailbox.open()
   mailbox.ask()
   t.same(poll(mailbox), ['hello 1', 'whisper b 2', 'ping 3'])
+
   mailbox.clear()
   mailbox.forsake()
   t.notOk(mailbox.ask(), 'nothing is left to ask about')
@@ -434,6 +445,7 @@ holds(
     let last = -1
     let sequence = 0
     let isBegun = false
+
     /** A message leaves with the next sequence, behind all earlier ones. */
     const leave = (command: ZreCommand): boolean => {
       if (command === HELLO) {
@@ -447,6 +459,7 @@ holds(
       last = Math.max(last, index)
       return isNext
     }
+
     for (const deed of deeds) {
       const text = String(letters.length)
       if (deed === 'poll') {
@@ -480,6 +493,7 @@ holds(
           if (!leave(pushed)) return false
         }
       }
+
       const { sent, waiting, unconfirmed, confirmed, lost, dropped, waitingBytes } = tally
       if (sent !== waiting + unconfirmed + confirmed + lost + dropped) return false
       if (Math.min(waiting, unconfirmed, confirmed, lost, dropped, waitingBytes) < 0) return false
@@ -487,6 +501,7 @@ holds(
       if (own.messages !== waiting || own.bytes !== waitingBytes) return false
       if (mailbox.unconfirmed !== unconfirmed) return false
     }
+
     return true
   },
 )

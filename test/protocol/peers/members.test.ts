@@ -128,6 +128,7 @@ t.test('the messages have the bytes of the grammar (members.md 1.2)', async (t) 
     members,
   }
   const listHex = `02000101016700000002${uuidOf(1)}03${uuidOf(2)}84097463703a2f2f613a310162`
+
   for (const [message, hex] of [
     [question, '01014700000100'],
     [list, listHex],
@@ -140,10 +141,12 @@ t.test('the messages have the bytes of the grammar (members.md 1.2)', async (t) 
     t.same(decodeMembers([fromHex(`${hex}ff`), fromHex('00')]), message)
     t.throws(() => decodeMembers([fromHex(hex.slice(0, -2))]), WireError)
   }
+
   const unknownStanding = fromHex(`0200000000000001${uuidOf(1)}05`)
   for (const frames of [[], [fromHex('0300')], [unknownStanding], [new Uint8Array(262_145)]]) {
     t.throws(() => decodeMembers(frames), WireError)
   }
+
   const node = new Node(1)
   node.tell(1, fromHex('03'))
   t.equal(node.count('members-refused'), 1)
@@ -462,11 +465,13 @@ t.test('a node that was heard is missing while it can still enter (members.md 5.
     node.list(1, members)
     return node.answer(1).missing.length > 0
   }
+
   const failing = (source, ms) => (node) => {
     node.discover(2, endpointOf(2), source)
     node.lost(2)
     node.pass(ms)
   }
+
   t.ok(missingAfter((node) => node.discover(2)))
   t.ok(missingAfter(failing('beacon', 0)), 'its beacon is fresh')
   t.notOk(missingAfter(failing('beacon', 3_000)), 'its beacons have ended')

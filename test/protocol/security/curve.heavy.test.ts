@@ -80,6 +80,7 @@ t.test('the handshake has the same bytes as that of libzmq (curve.md 2.1 and 2.2
         data: body.subarray(1 + (body[0] as number)),
       })
     }
+
     const names = ['hello', 'welcome', 'initiate', 'ready']
     t.same(
       sent,
@@ -231,6 +232,7 @@ t.test('whatever is changed or missing in a handshake ends it (curve.md 2.5)', a
   const ciphersOf = (side: 'client' | 'server') => ({
     ciphers: { ...testCiphers, agree, createKeyPair: () => pairs[side] },
   })
+
   const secrets = [ALICE, BOB].flatMap((keys) => [keys.publicKey, keys.secretKey]).map(toHex)
   const isRefused = (name: string, change: (data: Uint8Array) => Uint8Array) => {
     try {
@@ -243,6 +245,7 @@ t.test('whatever is changed or missing in a handshake ends it (curve.md 2.5)', a
     }
     return false
   }
+
   const names = fc.constantFrom('HELLO', 'WELCOME', 'INITIATE', 'READY')
   const places = fc.record({ name: names, place: fc.nat(), bit: fc.nat(7) })
   holds(t, 'a flipped bit', places, ({ name, place, bit }) =>
@@ -254,9 +257,11 @@ t.test('whatever is changed or missing in a handshake ends it (curve.md 2.5)', a
       return copy
     }),
   )
+
   holds(t, 'a command that is cut off', places, ({ name, place }) =>
     isRefused(name, (data) => data.slice(0, place % data.length)),
   )
+
   holds(t, 'a command with more bytes', places, ({ name, place }) =>
     isRefused(name, (data) => concat(data, pattern(1 + (place % 200)))),
   )
@@ -303,8 +308,10 @@ t.test('two Lyre nodes use records, if both know them (curve.md 6.1)', async (t)
     const others = new Map([['X-LYRE-RECORDS', new TextEncoder().encode('2')]])
     return new NullMechanism({ socketType: 'DEALER', others })
   }
+
   const { record, ...withoutRecords } = testCiphers
   t.ok(record)
+
   for (const [name, client, server, usesRecords] of [
     ['both', clientOf(), serverOf(), true],
     ['no cipher', clientOf(), serverOf({ ciphers: withoutRecords }), false],
@@ -321,6 +328,7 @@ t.test('two Lyre nodes use records, if both know them (curve.md 6.1)', async (t)
       t.equal(sealed.length, usesRecords ? 2 + 3 + 16 : 2 + 33 + 1, name)
       t.equal(toHex(joining(to.seal).open(sealed, 10)), '000141', name)
     }
+
     const answered = client.peer?.has('x-lyre-records')
     t.equal(answered, usesRecords, 'nobody is answered who did not ask')
   }

@@ -69,6 +69,7 @@ function pair(
   const others: (PairingMemberEffect | PairingNewcomerEffect)[] = []
   const arriving = (content: Uint8Array) =>
     change(content, decodePairing([content]) as PairingMessage).map((changed) => [changed])
+
   member.handleEnter(uuid)
   for (let moved = true; moved; ) {
     const fromMember = effectsOf(member)
@@ -78,11 +79,13 @@ function pair(
         for (const content of arriving(effect.content)) newcomer.handleWhisper(MEMBER, content, 0)
       }
     }
+
     const fromNewcomer = effectsOf(newcomer)
     for (const effect of fromNewcomer) {
       if (effect.type !== 'whisper') others.push(effect)
       else for (const content of arriving(effect.content)) member.handleWhisper({ uuid }, content)
     }
+
     moved = fromMember.length + fromNewcomer.length > 0
   }
   return others
@@ -304,6 +307,7 @@ t.test('a third party cannot disturb a pairing (pairing.md 2.1)', async (t) => {
     ),
   )
   const stranger = { uuid: 'e'.repeat(32), name: 'stranger' }
+
   holds(t, 'both sides ignore it', fc.array(messages, { maxLength: 5 }), (contents) => {
     const member = memberOf()
     const newcomer = newcomerOf(member.code)

@@ -50,6 +50,7 @@ function createFolder(current = ONE, more = {}) {
     admitted: (key) => versions(key).filter(({ release }) => release?.stage !== 'stopped'),
     hasPublisher: (key, id) => versions(key).some((one) => one.id === id && one.source),
   }
+
   const machine = new UpdateMachine({
     ...{ known, overwrite: false, state: () => folder.state, describe: (offer) => offer },
     hasPeers: ({ key, value }) => versions(key).some(({ id }) => id === value.id),
@@ -57,6 +58,7 @@ function createFolder(current = ONE, more = {}) {
     onRelease: (mark) => folder.marks.push(mark),
     onDue() {},
   })
+
   const folder = {
     ...{ machine, known, said: [], marks: [], state: stateWith(current, more) },
     offer(value, key = 'k', isUnfinished = false) {
@@ -86,6 +88,7 @@ t.test('each kind of offer has its verdict (releases.md 2.2 and 2.3)', async (t)
   const earlier = (value, at) => published({ ...value, at, replaces: undefined })
   const revoked = (value) => ({ ...value, signed: { ...SIGNED, isRevoked: true } })
   const lost = { current: { id: ONE.id.slice(0, 16), at: 0 } }
+
   const rows = [
     ['take', null, ONE],
     ['take', ONE, TWO],
@@ -110,6 +113,7 @@ t.test('each kind of offer has its verdict (releases.md 2.2 and 2.3)', async (t)
     ['held', ONE, released(TWO, 'stopped')],
     ['refused', ONE, revoked(TWO)],
   ]
+
   for (const [index, [verdict, current, value, more = {}]] of rows.entries()) {
     const { key = 'k', overwrite = false, floor, state } = more
     const folder = createFolder(

@@ -281,6 +281,7 @@ t.test(
     holds(t, 'both agree after the last message', fc.array(STEP, { maxLength: 40 }), (steps) => {
       const pair = new Pair()
       pair.own.handleEnter(READER)
+
       for (const [index, { what, key, group, size }] of steps.entries()) {
         if (what === 'set')
           pair.set(key, `${index}`.padEnd(size), group === undefined ? {} : { group })
@@ -296,6 +297,7 @@ t.test(
         }
       }
       pair.deliver()
+
       const visible = pair.own
         .list()
         .filter(({ group }) => group === undefined || pair.groups.has(group))

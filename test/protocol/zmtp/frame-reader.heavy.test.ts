@@ -217,6 +217,7 @@ t.test('random frames are written and read as specified', async (t) => {
       return read(slice(written(writer), cuts)).join() === expected.join()
     },
   )
+
   const stream = fc.tuple(fc.uint8Array({ maxLength: 2_000 }), places)
   holds(
     t,
@@ -226,6 +227,7 @@ t.test('random frames are written and read as specified', async (t) => {
       return read(slice(octets, cuts), 1_000).join() === read([octets], 1_000).join()
     },
   )
+
   const turns = fc.array(fc.tuple(frames, fc.nat(40)), { maxLength: 10 })
   holds(t, 'bytes are written in order, however they are taken', turns, (list) => {
     const writer = new FrameWriter()
@@ -233,11 +235,13 @@ t.test('random frames are written and read as specified', async (t) => {
     const taken = createHash('sha256')
     const raw = fromHex('ff7f')
     let left = 0
+
     const take = (part: Uint8Array) => {
       taken.update(part)
       left -= part.length
       return writer.size === left
     }
+
     for (const [some, polls] of list) {
       writer.raw(raw)
       const expected = concat(raw, ...some.map(({ flags, size }) => octetsOf(flags, pattern(size))))
@@ -249,6 +253,7 @@ t.test('random frames are written and read as specified', async (t) => {
         if (part && !take(part)) return false
       }
     }
+
     for (let part = writer.poll(); part; part = writer.poll()) if (!take(part)) return false
     return left === 0 && given.digest('hex') === taken.digest('hex')
   })

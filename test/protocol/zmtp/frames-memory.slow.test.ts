@@ -133,11 +133,13 @@ t.test('the read buffer grows with the traffic and shrinks again', async (t) => 
     while (reader.next(LIMIT));
     sizes.push(reader.room()?.buffer.byteLength ?? 0)
   }
+
   t.equal(reader.room(), undefined, 'who has said nothing has none')
   fill(reader, octets.subarray(0, 600), heard)
   t.equal(sizes.at(-1), WINDOW_BYTES_MIN)
   fill(reader, octets.subarray(600), heard)
   t.equal(Math.max(...sizes), WINDOW_BYTES_MIN, 'a stranger has no more')
+
   reader.trust()
   fill(reader, octets, heard)
   t.equal(
@@ -146,11 +148,13 @@ t.test('the read buffer grows with the traffic and shrinks again', async (t) => 
     'a million octets, as many at a time as there is room for',
   )
   t.equal(Math.max(...sizes), WINDOW_BYTES_MAX)
+
   sizes.length = 0
   fill(reader, octets, heard, 1_000)
   const last = Math.max(...sizes.slice(-10))
   t.equal(last, WINDOW_BYTES_MIN, 'a million octets, ten messages at a time')
   t.ok(sizes.every((size) => size <= WINDOW_BYTES_MAX))
+
   fill(reader, octets, heard, 100)
   t.equal(sizes.at(-1), 0, 'a million octets, a message at a time')
   t.ok(reader.idle)
@@ -163,6 +167,7 @@ t.test('an idle reader keeps one read buffer and no data', async (t) => {
   ])
   const readers = Array.from({ length: 16 }, () => new FrameReader(allocate))
   const before = memory('arrayBuffers')
+
   for (const reader of readers) {
     fill(reader, octets, () => {
       while (reader.next(LIMIT));
@@ -172,6 +177,7 @@ t.test('an idle reader keeps one read buffer and no data', async (t) => {
     t.notOk(reader.idle, 'somebody may read to it')
   }
   t.ok(memory('arrayBuffers') - before <= 16 * WINDOW_BYTES_MAX, '16 MiB came')
+
   for (const reader of readers) {
     // A short message tells the reader that the traffic has ended.
     fill(reader, octets.subarray(0, 8), () => t.ok(reader.next(LIMIT)))
@@ -190,6 +196,7 @@ t.test('pair() reads two frames only if both have arrived', async (t) => {
     const first = reader.octets.subarray(reader.start, reader.end)
     return [digest(first), digest(reader.second()), reader.size]
   }
+
   for (const [first, second] of [
     [0, 0],
     [6, 100],
@@ -202,6 +209,7 @@ t.test('pair() reads two frames only if both have arrived', async (t) => {
       { flags: 0, size: second },
     ])
     const expected = [digest(pattern(first)), digest(pattern(second))]
+
     t.same(pairOf(octets), [...expected, 0], `${first} and ${second}`)
     t.same(pairOf(concat(octets, octets)), [...expected, octets.length], 'and no further')
     for (const size of [0, 1, 2, 3, first + 1, first + 3, first + 6, octets.length - 1]) {
@@ -210,6 +218,7 @@ t.test('pair() reads two frames only if both have arrived', async (t) => {
     t.same(pairOf(octets, first + second), [...expected, 0], 'at the limit')
     if (first + second > 0) t.equal(pairOf(octets, first + second - 1), undefined, 'above it')
   }
+
   for (const [what, frames] of [
     ['one frame', [{ flags: 0, size: 6 }]],
     ['three', [MORE, MORE, 0].map((flags) => ({ flags, size: 6 }))],
@@ -219,6 +228,7 @@ t.test('pair() reads two frames only if both have arrived', async (t) => {
   ] as const) {
     t.equal(pairOf(octetsOf(frames)), undefined, what)
   }
+
   for (const hex of ['f9010000 00', '0101 61 80 01 62', '0100 02ffffffffffffffff 00']) {
     t.equal(pairOf(fromHex(hex)), undefined, hex)
   }
@@ -255,6 +265,7 @@ t.test('frames do not depend on how the bytes are split (zmtp.md 3.7)', async (t
     const leastBytes = Math.ceil((octets.length + 1) / 2_000)
     const reader = new FrameReader(allocate)
     const found: Uint8Array[] = []
+
     const readOn = (pairs: boolean) => {
       for (;;) {
         if (pairs && reader.pair(LIMIT)) {
@@ -263,6 +274,7 @@ t.test('frames do not depend on how the bytes are split (zmtp.md 3.7)', async (t
         else return
       }
     }
+
     for (let start = 0, turn = 0; start < octets.length; turn++) {
       const { bytes, how, between, rests, pairs } = turns[turn % turns.length] as (typeof turns)[0]
       const piece = octets.subarray(start, start + Math.max(leastBytes, bytes))
@@ -279,10 +291,12 @@ t.test('frames do not depend on how the bytes are split (zmtp.md 3.7)', async (t
       if (!rests) readOn(pairs)
     }
     readOn(true)
+
     // Checked at the end, because returned memory must not be written to again.
     const expected = list.map(({ size }) => digest(pattern(size)))
     return found.map(digest).join() === expected.join() && reader.size === 0
   })
+
   const any = fc.tuple(fc.uint8Array({ maxLength: 2_000 }), reads)
   holds(t, 'any bytes give frames or a WireError', any, ([octets, turns]) => {
     const chunks: Uint8Array[] = []

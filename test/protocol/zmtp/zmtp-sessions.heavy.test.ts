@@ -83,6 +83,7 @@ t.test('both sides of a session between two C Zyre nodes are replayed', async (t
   const answer = findVector(ZRE_VECTORS, 'stream-alice-router-back-to-bob').bytes
   const uuid = 'a80acafc25614273ac5f563a99620329'
   const said = decoded.parts.slice(2).map((part: string) => part.toLowerCase().replace(' seq', ''))
+
   const feeds = feedThree(stream, fromHex('0006aaa1'), (chunks) => {
     const alice = connectionOf()
     return chunks.flatMap((chunk) => {
@@ -90,6 +91,7 @@ t.test('both sides of a session between two C Zyre nodes are replayed', async (t
       return eventsOf(alice)
     })
   })
+
   for (const [way, events] of Object.entries(feeds)) {
     const [ready, ...rest] = events
     t.equal(ready?.type === 'ready' && decodeIdentity(ready.identity), uuid, way)
@@ -100,6 +102,7 @@ t.test('both sides of a session between two C Zyre nodes are replayed', async (t
       way,
     )
   }
+
   const bob = connectionOf({ socketType: 'DEALER', identity: encodeIdentity(uuid) })
   t.same(feed(bob, answer), ['ready -'])
   for (const event of feeds.whole) {
@@ -431,6 +434,7 @@ t.test('random messages and bytes are handled as specified', async (t) => {
     const expected = bodies.map((frames) => plain({ type: 'message', frames }))
     return exchange(pair).right.map(plain).join('|') === expected.join('|')
   })
+
   const sliced = fc.tuple(streams, places)
   const limits = { messageFramesMax: 4, messageBytesMax: 600 }
   holds(
@@ -446,6 +450,7 @@ t.test('random messages and bytes are handled as specified', async (t) => {
       return text(whole) === text(parts) && text(whole) === text(filled)
     },
   )
+
   const anything = fc.oneof(streams, fc.uint8Array({ maxLength: 200 }))
   holds(t, 'any bytes give events, or one closed with a WireError', anything, (octets) => {
     const connection = connectionOf({ limits })
@@ -458,6 +463,7 @@ t.test('random messages and bytes are handled as specified', async (t) => {
       (ends.length === 0 || events.at(-1)?.type === 'closed')
     )
   })
+
   holds(t, 'limits hold after any inputs', fc.tuple(anything, places), ([octets, cuts]) => {
     const connection = connectionOf({ limits })
     const events = slice(octets, cuts).flatMap((chunk) => {
@@ -466,6 +472,7 @@ t.test('random messages and bytes are handled as specified', async (t) => {
     })
     return events.every(isWithin) && connection.outputBytes <= OUTPUT_BYTES_MAX
   })
+
   function isWithin(event: KeptEvent): boolean {
     if (event.type !== 'message') return true
     const octets = event.frames.reduce((sum, { length }) => sum + length, 0)

@@ -329,10 +329,12 @@ t.test('messages of libzmq are read and written byte for byte (zmtp.md 3.5)', as
       size === undefined
         ? decoded.frames.map((frame: { body_text?: string }) => Buffer.from(frame.body_text ?? ''))
         : [rest]
+
     if (size !== undefined) {
       const sum = createHash('sha256').update(octets).digest('hex')
       t.equal(sum, decoded.sha256_of_whole_frame, `${name}: as captured`)
     }
+
     const expected = [plain({ type: 'message', frames })]
     for (const read of [feed, fill]) {
       const feeds = feedThree(octets, Uint8Array.of(1, 7, 7), (chunks) => {
@@ -342,6 +344,7 @@ t.test('messages of libzmq are read and written byte for byte (zmtp.md 3.5)', as
       const wanted = { whole: expected, byOctet: expected, withTail: expected }
       t.same(feeds, wanted, `${name}, ${read.name}`)
     }
+
     const connection = readyConnection()
     connection.send(frames)
     t.ok(Buffer.compare(outputOf(connection), octets) === 0, `${name}: written`)

@@ -385,6 +385,7 @@ t.test('random messages are encoded and decoded as specified', async (t) => {
       JSON.stringify(sorted(plain({ ...command, sequence })))
     )
   })
+
   const spoilt = fc
     .tuple(said, fc.nat(), fc.nat(255), fc.array(fc.uint8Array({ maxLength: 9 }), { maxLength: 2 }))
     .map(([[command, sequence], place, octet, more]) => {
@@ -401,11 +402,13 @@ t.test('random messages are encoded and decoded as specified', async (t) => {
       return error instanceof WireError
     }
   })
+
   const placed = fc.tuple(any, fc.nat(20))
   holds(t, 'a header is read the same at any offset', placed, ([frames, before]) => {
     if (frames.length === 0) return true
     return outcome(() => decodeZre(frames)) === outcome(() => decodeMessage(within(frames, before)))
   })
+
   const whispers = fc.tuple(
     fc.constantFrom('aaa102020001', 'aaa1020200ff', 'aaa10202ffff', 'aaa1020200', 'aaa10202000100'),
     fc.option(fc.tuple(fc.nat(5), fc.nat(255))),

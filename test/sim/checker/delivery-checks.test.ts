@@ -24,10 +24,12 @@ function checker(steps: readonly string[]): string[] {
   const checks = new MessageChecks(run, CONDITIONS, (invariant, { expected }) => {
     findings.push(`${invariant}: ${expected}`)
   })
+
   for (const uuid of ['alice', 'bob']) {
     nodes.fault({ type: 'create', node: { uuid, lyre: { diagnostics: () => ({}) } } })
     nodes.action(nodes.withUuid(uuid), { type: 'start' })
   }
+
   for (const step of steps) {
     clock.now++
     const [name, verb, word] = step.split(' ')
@@ -42,6 +44,7 @@ function checker(steps: readonly string[]): string[] {
       nodes.event(node, event, false)
     }
   }
+
   checks.checkCalm()
   return findings
 }

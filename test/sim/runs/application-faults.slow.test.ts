@@ -61,6 +61,7 @@ t.test(
     await ada.start()
     await bob.start()
     await simulation.run(500)
+
     applicationFaults.begin()
     bob.join('CHAT')
     await bob.start()
@@ -68,6 +69,7 @@ t.test(
     for (let count = 0; count < 20; count++) {
       await simulation.run(500).catch((error) => errors.push(error))
     }
+
     t.ok(errors.length > 0)
     for (const error of errors) {
       t.type(error, IntendedError)
@@ -77,6 +79,7 @@ t.test(
     t.equal(applicationFaults.hiddenCount, 0)
     t.notOk(applicationFaults.takes(new IntendedError('of somebody else')))
     t.equal(ada.peers().length, 1)
+
     applicationFaults.end()
     await simulation.stop()
   },
@@ -85,6 +88,7 @@ t.test(
 t.test('a reader that misses events without an overrun is found', async (t) => {
   const { simulation, applicationFaults, blamed } = village({ readers: ['never'] })
   const [ada, bob] = [simulation.createLyre(applicationFaults.options({})), simulation.createLyre()]
+
   const events = ada.events
   // It drops each third event without an `overrun`.
   ada.events = () => {
@@ -97,12 +101,15 @@ t.test('a reader that misses events without an overrun is found', async (t) => {
     }
     return stream
   }
+
   applicationFaults.prepare(ada)
   await ada.start()
   await bob.start()
   await simulation.run(2_000)
+
   for (let count = 0; count < 200; count++) bob.whisper(ada.uuid, `${count}`)
   await simulation.run(2_000)
+
   await simulation.stop()
   await applicationFaults.finish()
   t.match(blamed[0], /^event 3 of 20\d of its stream: event 4$/)

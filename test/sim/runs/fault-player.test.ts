@@ -12,11 +12,13 @@ async function play(...faults) {
     ['a', 'b'].map((name) => [name, simulation.createLyre({}, { machine: name })]),
   )
   await Promise.all([...nodes.values()].map((lyre) => lyre.start()))
+
   const [history, played] = [[], []]
   simulation.observe({
     fault: ({ at, fault: { type, settings, byMs } }) =>
       history.push(`${at} ${type} ${JSON.stringify(settings ?? byMs) ?? ''}`.trim()),
   })
+
   const crash = (machine, by, comeback) => {
     const lyre = nodes.get(machine)
     simulation.crash(lyre, { by })
@@ -24,6 +26,7 @@ async function play(...faults) {
     return () => nodes.set(machine, simulation.restart(lyre, comeback))
   }
   const stage = { simulation, nodeOf: (machine) => nodes.get(machine), crash }
+
   const schedule = faults.map(([kind, at, ms, more]) => ({
     kind,
     at,

@@ -85,6 +85,7 @@ t.test('a list of faults is read, and errors name the wrong part', async (t) => 
     readers: ['never'],
   })
   t.equal(readFaults('loss,loss=0', random).loss, 0)
+
   for (const [line, says] of [
     ['lost=1', /there is no fault lost; there are swarm, none, loss/],
     ['loss=2', /loss takes a share from 0 to 1/],

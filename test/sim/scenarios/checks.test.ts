@@ -103,6 +103,7 @@ t.test('a wrong scenario gets an error that says what to do', async (t) => {
     tools.always('fine', () => true)
     return add(tools)
   }
+
   const cases = [
     [({ always }) => always('fine', () => true), /has no program/],
     [({ program }) => program('ada', idle), /has no check/],
@@ -120,9 +121,11 @@ t.test('a wrong scenario gets an error that says what to do', async (t) => {
     [whole(({ program }) => program('bob', idle, { node: { nmae: 'b' } })), /node of bob .*nmae/],
     [whole(({ program }) => program('bob', idle, { node: { interface: 'x' } })), /node of bob/],
   ]
+
   for (const [define, message] of cases) {
     await t.rejects(play(define), { name: 'UsageError', message }, String(message))
   }
+
   t.throws(() => scenario(whole(idle), { seeds: 1 }), /no option seeds/)
   t.throws(() => planScenario(scenario(whole(idle), { calmMs: '1s' }), { seed: 1 }), /calmMs has/)
 })

@@ -47,6 +47,7 @@ t.test('a story names the appends and calls that were not awaited, with their li
     const [feed, map] = [await openFeed(lyre, 'sales'), await openMap(lyre, 'cards')]
     const file = await disk.open('audit.log', 'a')
     void feed.append('finished long ago')
+
     atLast(lyre, () => {
       void feed.append('sale')
       use(lyre, lock)
@@ -57,6 +58,7 @@ t.test('a story names the appends and calls that were not awaited, with their li
       void file.appendFile('x')
     })
   })
+
   t.same(
     lines.map((line) => line.replace(/ at \S+crash-losses\.test\.ts:\d+:\d+/, ' HERE').trim()),
     [

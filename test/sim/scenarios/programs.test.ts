@@ -122,6 +122,7 @@ t.test('a method that a check calls sees the clock of its machine', async (t) =>
       return this.#at === other.#at
     }
   }
+
   const { failure } = await play(
     ({ program, always }) => {
       const leases = program('ada', async () => {
@@ -155,6 +156,7 @@ t.test('an error that a program does not catch fails the run, with its line', as
         .then(() => lyre.stop()),
     clock: ({ lyre }) => lyre.clock.schedule(1, boom),
   }
+
   for (const [where, main] of Object.entries(mains)) {
     const { failure } = await playProgram(main)
     const expected = { kind: 'error', check: 'ada does not throw', text: 'ada threw Error: boom' }

@@ -23,6 +23,7 @@ for (const fidelity of FIDELITIES) {
       )
       for (const lyre of lyres) await lyre.start()
       await simulation.run(5_000)
+
       const random = simulation.random.fork('stalls')
       for (const lyre of lyres.slice(0, 2)) {
         const stall = () => {
@@ -34,6 +35,7 @@ for (const fidelity of FIDELITIES) {
         }
         stall()
       }
+
       await simulation.run(1_800_000)
       t.same(
         told.all.filter((line) => line.includes('exit')),

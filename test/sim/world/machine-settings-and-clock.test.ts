@@ -50,6 +50,7 @@ for (const fidelity of FIDELITIES) {
         Lyre,
       ]
       simulation.setMachine(bob, { powerSaveMs: 3_000 })
+
       const heard: number[] = []
       simulation.observe({
         datagram: ({ at, type, receiver, sender }) => {
@@ -58,6 +59,7 @@ for (const fidelity of FIDELITIES) {
           else if (at % 3_000 === 0) t.fail('what it says to itself does not wait')
         },
       })
+
       await ada.start()
       await bob.start()
       await simulation.run(30_500)
@@ -65,6 +67,7 @@ for (const fidelity of FIDELITIES) {
       t.same([...new Set(heard)].length, 10)
       for (const at of heard) t.equal(at % 3_000, 0)
       t.equal(bob.peers().length, 1)
+
       simulation.setMachine(bob, {})
       heard.length = 0
       await simulation.run(10_000)
@@ -79,6 +82,7 @@ for (const fidelity of FIDELITIES) {
     const [ada, bob, eve] = ['ada', 'bob', 'eve'].map((name) =>
       simulation.createLyre({ name }),
     ) as [Lyre, Lyre, Lyre]
+
     const reasons = new Set<string>()
     let most = 0
     simulation.observe({
@@ -88,14 +92,17 @@ for (const fidelity of FIDELITIES) {
         most = Math.max(most, sockets + servers + connections)
       },
     })
+
     await ada.start()
     await bob.start()
     await simulation.run(3_000)
+
     const { sockets, servers, connections } = simulation.node(ada).holds
     const descriptorsMax = sockets + servers + connections
     simulation.setMachine(ada, { descriptorsMax })
     await eve.start()
     await simulation.run(20_000)
+
     t.same(told.take('ada', 'eve'), [])
     t.same(told.take('ada', 'bob'), ['enter'], 'who was there stays')
     t.same(told.take('eve', 'ada'), [])
@@ -103,6 +110,7 @@ for (const fidelity of FIDELITIES) {
     t.ok(reasons.has('connect EMFILE') && reasons.has('accept EMFILE'), [...reasons].join())
     t.ok(reasons.has('closed by the peer'), 'as on a real system: let in, and closed')
     t.ok(most <= descriptorsMax + 1, `${most} of ${descriptorsMax}`)
+
     simulation.setMachine(ada, {})
     await simulation.run(10_000)
     t.same(told.take('ada', 'eve'), ['enter'])

@@ -387,17 +387,20 @@ t.test('datagrams for a paused process wait until its buffer is full', async (t)
     { address: '10.0.0.2', port: 0, shared: false, broadcast: true },
     { receive() {}, fail() {} },
   )
+
   let dropped = 0
   simulation.observe({
     datagram: ({ type, reason, sender }) => {
       if (type === 'dropped' && reason === 'asleep' && sender.lyre === undefined) dropped++
     },
   })
+
   simulation.pause(ada)
   for (let count = 0; count < 1_000; count++) {
     socket.send(new Uint8Array(22), { address: '10.0.255.255', port: 5_670 })
   }
   await simulation.run(1_000)
+
   simulation.resume(ada)
   await simulation.run(1_000)
   const heard = ada.diagnostics().beacon?.heard.noise ?? 0

@@ -141,6 +141,7 @@ t.test('a star stands for any text in each pattern, and those of MQTT get a warn
   const warnings = []
   reader.on('warning', ({ text }) => warnings.push(text))
   const map = await until(maps.openMap(reader, 'settings'))
+
   for (const key of ['room/1/temp', 'room/1/hum', 'hall/temp']) {
     nodes[0].set(key, 1)
     await until(map.set(key, 1))
@@ -152,9 +153,11 @@ t.test('a star stands for any text in each pattern, and those of MQTT get a warn
       ['room/1/temp'],
     )
   }
+
   const typed = typedValues(nodes[0], { '*/temp': z.string(), 'room/*/temp': z.number() })
   t.throws(() => typed.set('hall/temp', 1), UsageError)
   t.doesNotThrow(() => typed.set('room/2/temp', 1), 'the longest pattern counts')
+
   reader.want('a/#')
   map.entries('+/b')
   await simulation.run(1)
@@ -243,6 +246,7 @@ t.test(
     const renaming = z
       .object({ first: z.string() })
       .transform(async ({ first }) => ({ name: first }))
+
     const typed = services.inferService('cards', {
       one: { result: plain },
       other: { result: renaming },
@@ -259,6 +263,7 @@ t.test(
     const [checked, raw] = [typed, services.defineService('cards')].map((one) =>
       services.use(nodes[0], one),
     )
+
     t.strictSame(await until(raw.one()), { first: 'Ada', litres: 2, cards: [{ id: 1 }] })
     t.strictSame(await until(raw.other()), { first: 'Ada' })
     t.strictSame(await until(raw.link()), { url: 'http://pi/' })

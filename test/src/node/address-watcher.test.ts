@@ -122,10 +122,12 @@ t.test('an IPv6 interface has a global and a link-local address', async (t) => {
   const tested = await opened(LO, link)
   t.equal(tested.watcher.addressState.endpoint, 'tcp://[fe80::1]:7000', 'others are told no zone')
   t.match(tested.watcher.addressState.homes, [{ endpoint: 'tcp://[fe80::1%eth0]:7000' }])
+
   t.match(await tested.after(2_000, LO, link, global), {
     told: ['listen fd00:7::1'],
     endpoint: 'tcp://[fd00:7::1]:7000',
   })
+
   t.match(await tested.after(2_000, LO), { endpoint: 'tcp://127.0.0.1:7000' }, 'its cable is out')
   t.match(
     await tested.after(2_000, LO, link),
@@ -137,6 +139,7 @@ t.test('an IPv6 interface has a global and a link-local address', async (t) => {
     isBack: true,
     endpoint: 'tcp://[fd00:7::1]:7000',
   })
+
   const newer = { ...global, address: 'fd00:7::2' }
   t.match(await tested.after(2_000, LO, link, newer, global), { isElsewhere: false }, 'it stays')
   t.match(await tested.after(2_000, LO, link, newer), {
@@ -306,6 +309,7 @@ t.test('stop() and an aborted signal end the wait', async (t) => {
     await stopped
     t.equal(lyre.diagnostics().state, 'stopped')
   }
+
   for (const isLate of [true, false]) {
     const leaving = new AbortController()
     const reason = new Error('enough')
@@ -316,6 +320,7 @@ t.test('stop() and an aborted signal end the wait', async (t) => {
     await t.rejects(started, reason)
   }
   t.equal(world.nextAt, Number.POSITIVE_INFINITY, 'no timer is left')
+
   world.interfaces = [LO, WLAN]
   await lyre.start()
   t.match(lyre.endpoint, 'tcp://10.0.1.1:', 'and the node can be started again')

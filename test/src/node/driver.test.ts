@@ -11,6 +11,7 @@ function exhausted(host: Host, refuses: () => boolean): Host {
   const check = () => {
     if (refuses()) throw new NetworkError('EMFILE: too many open files')
   }
+
   return {
     ...host,
     interfaces() {
@@ -77,6 +78,7 @@ t.test('a node survives a system that refuses everything for a while', async (t)
   const bob = new Lyre({ name: 'bob' }, world.host())
   await Promise.all([alice.start(), bob.start()])
   await world.advance(2_000)
+
   refuses = true
   await world.advance(20_000)
   // After a sleep and a change of address the node opens new sockets, which fails.
@@ -84,14 +86,17 @@ t.test('a node survives a system that refuses everything for a while', async (t)
   world.interfaces = [lo, { ...lo, name: 'eth0', address: '10.1.0.1', loopback: false }]
   world.wallAheadMs += 3_600_000
   await world.advance(60_000)
+
   t.same(world.surfaced, [])
   const { interface: choice, beacon } = alice.diagnostics()
   t.match(choice?.unlisted, { error: /EMFILE/, code: 'files-exhausted' })
   t.match(beacon?.failures, [{ error: 'ENOBUFS', code: 'queue-full' }])
+
   refuses = false
   await world.advance(60_000)
   t.match(alice.peers(), [{ name: 'bob' }])
   t.match(bob.peers(), [{ name: 'alice' }])
+
   refuses = true
   await Promise.all([alice.stop(), world.advance(2_000)])
   t.equal(alice.diagnostics().state, 'stopped')

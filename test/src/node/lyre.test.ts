@@ -59,6 +59,7 @@ const NO_PEER = /is not here|a node is a peer, its uuid or its name/
 t.test('invalid arguments are a UsageError and change nothing', async (t) => {
   const limits = { messageBytesMax: 1_000, messageFramesMax: 4, peerGroupsMax: 2 }
   const { alice, bob } = await pair({ limits })
+
   for (const uuid of [
     '',
     'nobody',
@@ -71,6 +72,7 @@ t.test('invalid arguments are a UsageError and change nothing', async (t) => {
   }
   throwsUsage(t, () => alice.congested({ peer: 'nobody' }), NO_PEER)
   await t.rejects(alice.drained({ peer: 'nobody' }), NO_PEER)
+
   for (const group of ['', 'g'.repeat(256), 'ü'.repeat(128), 7]) {
     for (const act of ['join', 'leave', 'shout'] as const) {
       throwsUsage(
@@ -80,6 +82,7 @@ t.test('invalid arguments are a UsageError and change nothing', async (t) => {
       )
     }
   }
+
   for (const content of [7, null, undefined, [7], [['x']], {}, new ArrayBuffer(8)]) {
     throwsUsage(t, () => alice.whisper(bob.uuid, content as string), /^content has to be a string/)
   }
@@ -89,10 +92,12 @@ t.test('invalid arguments are a UsageError and change nothing', async (t) => {
     /^content has 4 frames, but limits.messageFramesMax allows 3/,
   )
   throwsUsage(t, () => alice.shout('CHAT', 'x'.repeat(1_000)), /limits.messageBytesMax is 1000/)
+
   throwsUsage(t, () => alice.requirePeer({ uuid: 'bob', endpoint: 'tcp://a:1' }), /is not a uuid/)
   throwsUsage(t, () => alice.requirePeer({ uuid: NOBODY, endpoint: 'here' }), /endpoint has to be/)
   await t.rejects(alice.waitForPeers(-1), { name: 'UsageError', message: /not -1/ })
   await t.rejects(alice.stop({ lingerMs: -1 }), { name: 'UsageError', message: /not -1/ })
+
   t.equal(alice.join('A'), true)
   t.equal(alice.join('B'), true)
   t.equal(alice.join('A'), false, 'also when there is no room')
@@ -246,21 +251,25 @@ for (const waitMs of [0, 250, 500, 750]) {
         },
       },
     )
+
     const bob = new Lyre({ name: 'bob' }, world.host())
     const exits: string[] = []
     alice.on('exit', ({ cause }) => exits.push(cause))
     await Promise.all([alice.start(), bob.start()])
     await world.advance(5_000 + waitMs)
+
     const from = { address: '127.0.0.1', port: 1 }
     for (const stream of streams) stream.pause()
     // Bob gets a goodbye hint while he does not read, and answers at once.
     world.broadcast(encodeBeacon({ uuid: bob.uuid, port: 0 }), { port: 5_670 }, from)
     await world.settle()
+
     // After the process did not run, timers fire first, as in Node.js, and data is read after them.
     world.now += 1_600
     world.ring(world.now)
     for (const stream of streams) stream.resume()
     await world.advance(0)
+
     t.same(exits, [])
     t.match(alice.peers(), [{ name: 'bob' }])
     await Promise.all([alice.stop(), bob.stop(), world.advance(2_000)])
@@ -506,11 +515,13 @@ t.test('a slow handler does not make time go backwards', async (t) => {
     return whisper.call(this, uuid, content, now)
   }
   t.teardown(() => Object.assign(Harmony.prototype, { handleMessage, whisper }))
+
   bob.on('whisper', ({ peer }) => {
     world.now += 100
     bob.diagnostics()
     bob.whisper(peer, 'answer')
   })
+
   for (let count = 0; count < 3; count++) alice.whisper(bob.uuid, 'question')
   await world.settle()
   t.ok(times.length >= 9)
@@ -518,6 +529,7 @@ t.test('a slow handler does not make time go backwards', async (t) => {
     times,
     times.toSorted((a, b) => a - b),
   )
+
   for (const lyre of [alice, bob]) {
     const stopping = lyre.stop()
     await world.settle()
@@ -537,14 +549,17 @@ t.test('an address that is not yet usable is tried again soon', async (t) => {
       return host.streams.listen(at, accept)
     },
   }
+
   const lyre = new Lyre({}, { ...host, streams })
   await lyre.start()
+
   const [lo] = world.interfaces
   if (lo === undefined) throw new Error('the world has loopback')
   const eth0 = { ...lo, name: 'eth0', address: '10.0.0.1', netmask: '255.0.0.0', loopback: false }
   world.interfaces = [lo, eth0]
   await world.advance(10_000)
   t.match(lyre.endpoint, /^tcp:\/\/127\.0\.0\.1:/, 'it stays where it is')
+
   isTentative = false
   await world.advance(4_000)
   t.match(lyre.endpoint, /^tcp:\/\/10\.0\.0\.1:/)

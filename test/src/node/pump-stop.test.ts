@@ -15,11 +15,13 @@ async function meet() {
   const world = new World()
   const lyre = new Lyre({ name: 'alice' }, world.host())
   await lyre.start()
+
   const inboxes = await Raw.listen(world, { socketType: 'ROUTER', port: PORT })
   const port = Number(lyre.endpoint?.split(':').at(-1))
   const identity = encodeIdentity(uuidOf(1))
   const mailbox = Raw.connect(world, { socketType: 'DEALER', port, identity })
   await world.settle()
+
   let sequence = 0
   const say = async (command: ZreCommand) => {
     const [header = new Uint8Array(0)] = encodeZre(command, ++sequence)
@@ -29,6 +31,7 @@ async function meet() {
   const endpoint = `tcp://127.0.0.1:${PORT}`
   await say({ type: 'hello', endpoint, groups: [], status: 0, name: 'zyre', headers: {} })
   await world.advance(1_000)
+
   return {
     world,
     lyre,

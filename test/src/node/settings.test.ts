@@ -85,11 +85,13 @@ t.test('given options are used', async (t) => {
     copy: true,
   }
   t.match(resolveOptions(given), given)
+
   t.same(resolveOptions({ interface: 'eth0' }).interfaces, ['eth0'])
   t.same(resolveOptions({ interface: 'localhost' }).interfaces, ['127.0.0.1'])
   t.same(resolveOptions({ interface: ['!LOCALHOST', 'lo*'] }).interfaces, ['!127.0.0.1', 'lo*'])
   const wanted = ['eth*', '!eth1', '10.0.0.0/8', 'fd00::/128', '!fe80::1%eth0', '*:*']
   t.same(resolveOptions({ interface: wanted }).interfaces, wanted)
+
   t.same(resolveOptions({ mailboxPort: 7 }).mailboxPorts, { from: 7, to: 7 })
   t.same(resolveOptions({ mailboxPort: { from: 7, to: 65_535 } }).mailboxPorts, {
     from: 7,
@@ -244,6 +246,7 @@ t.test('endpoints of hubs need an address and a port', async (t) => {
   ] as const) {
     t.same(resolveOptions({ gossipBind }).gossipBind, address)
   }
+
   for (const gossipBind of [
     '',
     '*:5671',
@@ -258,6 +261,7 @@ t.test('endpoints of hubs need an address and a port', async (t) => {
     t.match(complaint({ gossipBind }), /gossipBind has to be tcp:.* not /, String(gossipBind))
   }
   t.match(complaint({ gossipBind: 'tcp://1.2.3:1' }), /gossipBind/)
+
   t.match(resolveOptions({ state: '/a', keepUuid: true, remember: true }), {
     state: '/a',
     keepUuid: true,
@@ -268,10 +272,12 @@ t.test('endpoints of hubs need an address and a port', async (t) => {
   t.match(complaint({ keepUuid: true }), /keepUuid needs the option state/)
   t.match(complaint({ remember: true }), /remember needs the option state/)
   t.match(complaint({ state: '/a', remember: 'no' }), /remember has to be a boolean/)
+
   t.match(complaint({ headers: { 'x-lyre-Id': '' } }), /rename header x-lyre-Id/)
   const full = Object.fromEntries(Array.from({ length: 63 }, (_, index) => [`${index}`, '']))
   t.equal(Object.keys(resolveOptions({ headers: full }).headers).length, 63)
   t.match(complaint({ headers: full, state: '/a' }), /headers has 63 entries, but at most 62 fit/)
+
   t.same(resolveOptions({ seeds: 'tcp://a:1' }).seeds, ['tcp://a:1'])
   t.same(resolveOptions({ seeds: ['tcp://a:1', 'tcp://a:1'] }).seeds, ['tcp://a:1'])
   for (const seeds of ['', 'a:1', 'tcp://a', 'tcp://a:0', 'inproc://a', ['tcp://a:1', 7], 7]) {
@@ -289,6 +295,7 @@ t.test('endpoints of hubs need an address and a port', async (t) => {
   t.match(complaint({ seeds: 'tcp://[fe80::1]:1' }), /its interface, as in .*fe80::1%eth0\]:1/)
   const tooMany = Array.from({ length: 65 }, (_, index) => `tcp://a:${index + 1}`)
   t.match(complaint({ seeds: tooMany }), /one endpoint, or a list of up to 64/)
+
   t.same(resolveOptions({ gossipConnect: 'tcp://a:1' }).gossipConnect, ['tcp://a:1'])
   t.same(resolveOptions({ gossipConnect: ['tcp://a:1', 'tcp://a:1'] }).gossipConnect, ['tcp://a:1'])
   for (const gossipConnect of ['', 'tcp://a', 'inproc://', ['tcp://a:1', 7], 7]) {
@@ -296,6 +303,7 @@ t.test('endpoints of hubs need an address and a port', async (t) => {
   }
   const many = Array.from({ length: 17 }, (_, index) => `tcp://a:${index + 1}`)
   t.match(complaint({ gossipConnect: many }), /one hub, or a list of up to 16/)
+
   t.match(complaint({ beacon: 'no' }), /beacon has to be a boolean, not the text "no"/)
 })
 

@@ -120,10 +120,12 @@ t.test('a sibling with the identity of a dead one replaces it and its kept value
   )
   const [ada, bob, eve] = nodes as [Lyre, Lyre, Lyre]
   eve.values()
+
   const options = { identity: 'barn/plug', lightweight: true }
   const first = await startSibling(ada, 'plug', options)
   first.set('watts', 1, { keepMs: 60_000 })
   await simulation.run(2_000)
+
   simulation.crash(ada)
   const second = await startSibling(bob, 'plug', options)
   second.set('watts', 2, { keepMs: 60_000 })
@@ -133,6 +135,7 @@ t.test('a sibling with the identity of a dead one replaces it and its kept value
     eve.values().map(({ value }) => value),
     [2],
   )
+
   t.not(bob.createSibling({ identity: 'barn/lamp' }).stableId, second.stableId)
   t.throws(() => bob.createSibling({ identity: 7 } as never), /identity has to be a string/)
 })

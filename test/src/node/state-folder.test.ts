@@ -28,10 +28,12 @@ t.test('a restarted node keeps its id, and counts its starts (harmony.md 9.1)', 
   t.equal(first.headers['X-LYRE-INCARNATION'], '0')
   await first.start()
   t.same(first.headers, { 'X-LYRE-ID': first.stableId, 'X-LYRE-INCARNATION': '1' })
+
   await stopped(world, first)
   await first.start()
   t.equal(first.headers['X-LYRE-INCARNATION'], '2', 'each start of the same object, too')
   await stopped(world, first)
+
   const second = node(world, { headers: { KIND: 'arm' } })
   t.equal(second.stableId, first.stableId)
   t.not(second.uuid, first.uuid)
@@ -44,6 +46,7 @@ t.test('a restarted node keeps its id, and counts its starts (harmony.md 9.1)', 
     remembered: null,
     problems: [],
   })
+
   const other = new Lyre({ state: '/else' }, world.host())
   t.not(other.stableId, first.stableId)
   const none = new Lyre({}, world.host())
@@ -103,6 +106,7 @@ t.test('a node whose folder cannot be written keeps its identity, and warns once
   const first = node(world)
   await first.start()
   await stopped(world, first)
+
   const host = world.host()
   const refuse = () => {
     throw new UsageError('cannot write: EROFS', { cause: new Error('EROFS') })
@@ -111,6 +115,7 @@ t.test('a node whose folder cannot be written keeps its identity, and warns once
   const lyre = new Lyre({ state: PATH }, { ...host, storage: { ...host.storage, folder } })
   const warnings = []
   lyre.on('warning', (warning) => warnings.push(warning))
+
   for (const count of [1, 2]) {
     await lyre.start()
     await world.advance(2_000)
@@ -150,6 +155,7 @@ t.test('a damaged file is reported and replaced', async (t) => {
     for (const name of ['identity', 'starts', 'peers']) {
       world.disk.writeFile(`${PATH}/lyre-${name}.json`, broken)
     }
+
     const lyre = node(world, { remember: true })
     await lyre.start()
     t.match(lyre.diagnostics().identity, { incarnation: 1, remembered: [] })
@@ -159,11 +165,13 @@ t.test('a damaged file is reported and replaced', async (t) => {
       /lyre-identity.json is damaged.*lyre-starts.json is.*lyre-peers.json is/,
       broken,
     )
+
     await stopped(world, lyre)
     const again = node(world)
     t.equal(again.stableId, lyre.stableId)
     t.same(again.diagnostics().identity?.problems, [])
   }
+
   const peers = [
     { endpoint: 'tcp://a:1', name: 'a', id: '', seenAt: 'today' },
     { endpoint: 'a', name: 'a', id: '', seenAt: 1 },

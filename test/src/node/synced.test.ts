@@ -276,12 +276,14 @@ t.test(
       await simulation.runUntil(lyre.stop())
       return warnings
     }
+
     const once = async (lyre) => lyre.values('door')
     const warning = /^values\(\) returned 0 items .* await findValues\(\)/
     t.match(await warningsOf(once), [warning], 'after a few seconds')
     t.match(await warningsOf(once, { thenMs: 0 }), [warning], 'at the stop')
     t.match(await warningsOf(once, { ageMs: 0, thenMs: 0 }), [warning], 'right after the start')
     t.match(await warningsOf(async (lyre) => [servers(lyre), servers(lyre)]), [/^servers/], 'twice')
+
     const silent = {
       polls: async (lyre) => void lyre.every(1_000, () => lyre.values('door')),
       listens: async (lyre) => lyre.on('value', () => {}).values('door'),

@@ -99,13 +99,16 @@ export class Zyre {
     const own = socketType === 'DEALER' ? encodeIdentity(this.uuid) : new Uint8Array(0)
     const mechanism = new NullMechanism({ socketType, identity: own })
     const zmtp = new ZmtpConnection({ socketType, mechanism, limits: ZMTP_LIMITS }, now())
+
     const waiting: Frames[] = []
     let stream: Stream
     let identity: Uint8Array
+
     const flush = () => {
       if (zmtp.ready) for (const frames of waiting.splice(0)) zmtp.send(frames)
       for (let bytes = zmtp.pollOutput(); bytes; bytes = zmtp.pollOutput()) stream.write(bytes)
     }
+
     const receive = (bytes: Uint8Array) => {
       zmtp.handleBytes(bytes, now())
       for (let event = zmtp.pollEvent(now()); event; event = zmtp.pollEvent(now())) {
@@ -114,6 +117,7 @@ export class Zyre {
       }
       flush()
     }
+
     return {
       handlers: { open: flush, receive, drain: () => {}, close: () => {} },
       attach(to: Stream) {

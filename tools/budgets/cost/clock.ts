@@ -27,6 +27,7 @@ const due = new Map<NodeJS.Timeout, { readonly at: number; readonly callback: ()
 export function replaceClock(): ReplacedClock {
   const { setTimeout, clearTimeout } = timers
   const [now, uptime] = [performance.now.bind(performance), os.uptime]
+
   performance.now = () => {
     time.readCount++
     now()
@@ -37,6 +38,7 @@ export function replaceClock(): ReplacedClock {
     uptime()
     return time.now / 1_000
   }
+
   const replacements = {
     setTimeout(callback: () => void, ms = 0) {
       const handle = setTimeout(callback, NEVER_MS + ms)
@@ -50,6 +52,7 @@ export function replaceClock(): ReplacedClock {
       clearTimeout(handle)
     },
   }
+
   Object.assign(timers, replacements)
   Object.assign(globalThis, replacements)
   return { pass, fire, run, until }

@@ -85,6 +85,7 @@ function Choice(props: InputProps & { readonly options: readonly ControlOption[]
   const current = options.findIndex(({ value }) => String(value) === row?.text)
   const [shown, setDraft] = useDraft(current, props.isBusy)
   const titles = options.map(({ title }) => formatted(label(title), control).join(' ').trim())
+
   const choose = (index: number): void => {
     setDraft(index)
     send(options[index]!.value)
@@ -130,6 +131,7 @@ function Slider(props: InputProps & { readonly range: NumberInput }): VNode {
   const { control, row, range, send } = props
   const [shown, setDraft] = useDraft(row?.number ?? range.min ?? 0, props.isBusy)
   const [touch] = useState(() => new SliderTouch())
+
   return (
     <>
       <Caption control={control} state={stateOf(props)} />

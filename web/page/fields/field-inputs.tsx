@@ -51,6 +51,7 @@ function LabelledInput(props: InputProps): VNode {
     field.kind === 'other' && 'JSON or text',
     (field.isOptional || field.isNullable) && !isCheckbox(field) && 'optional',
   ]
+
   return (
     <div class="form-field">
       <label for={id}>{label(field.title ?? name)}</label>

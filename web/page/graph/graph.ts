@@ -101,16 +101,19 @@ export class Graph {
     const now = performance.now()
     const painter = new Painter(this.#canvas)
     this.#layout.advance(this.#canvas.clientWidth, this.#canvas.clientHeight, isStill)
+
     const { spots, radius, isMoving } = this.#layout
     const moving = this.#pulses.filter(({ begunAt }) => !isStill && now - begunAt < PULSE_MS)
     const quoted = this.#pulses.filter(
       ({ event, begunAt }) => event.quote && now - begunAt < QUOTE_MS,
     )
+
     this.#drawSides(painter)
     this.#drawLines(painter)
     for (const { event, begunAt } of moving)
       this.#drawPulse(painter, event, Math.max(0, now - begunAt) / PULSE_MS)
     this.#drawSpots(painter)
+
     const quotes = new Map(
       quoted
         .slice(0, QUOTES_MAX)
@@ -125,6 +128,7 @@ export class Graph {
           { ground: 'ink', colour: 'page', size: 12 },
         )
     }
+
     return isMoving || moving.length + quoted.length > 0
   }
 
@@ -167,11 +171,13 @@ export class Graph {
     const { radius } = this.#layout
     const spots = [...this.#layout.spots.values()]
     const { node: chosen, own } = this.#focus
+
     for (const spot of spots) {
       if (spot.node === undefined) continue
       painter.node(spot, spot.node, radius)
       if (spot.node.id === chosen) painter.circle(spot, radius + 5, { colour: 'ink', width: 2 })
     }
+
     for (const spot of spots) {
       if (spot.node === undefined)
         painter.plate(label(spot.name, 16), spot, {
@@ -180,11 +186,13 @@ export class Graph {
           size: radius < 6 ? 9 : 12,
         })
     }
+
     for (const isNeeded of [true, false]) {
       for (const spot of spots) {
         const { node } = spot
         if (node === undefined || [chosen, own, this.#pointed].includes(node.id) !== isNeeded)
           continue
+
         const matters =
           isNeeded ||
           node.kind !== 'program' ||
@@ -206,9 +214,11 @@ export class Graph {
     const { spots, radius } = this.#layout
     const from = spots.get(node)
     if (from === undefined) return
+
     const colour = kind === 'fault' ? 'bad' : kind === 'trouble' ? 'warn' : 'accent'
     painter.circle(from, radius + 14 * part, { colour, alpha: 0.6 * (1 - part), width: 2 })
     if (kind !== 'message') return
+
     const travel = (one: Point, other: Point, way: number): void => {
       const at = {
         left: one.left + (other.left - one.left) * way,
@@ -216,11 +226,13 @@ export class Graph {
       }
       painter.circle(at, Math.max(1.5, radius / 3.5), { colour })
     }
+
     const via = group === undefined ? undefined : spots.get(groupKey(group))
     if (via !== undefined && part < 0.5) {
       travel(from, via, 2 * part)
       return
     }
+
     // In a run, a message travels only along the links that the graph shows.
     const { run, links = [] } = this.#viewModel ?? {}
     const reached =

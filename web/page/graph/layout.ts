@@ -62,9 +62,11 @@ export class Layout {
     const nodes = membersOf(viewModel.nodes, group)
     const largest =
       group === undefined ? groupsOf(nodes, GROUPS_MAX).map(([name]) => name) : [group]
+
     const former = this.spots
     this.spots = new Map()
     this.memberships = []
+
     const place = (key: string, name: string, node?: ViewNode, near?: Spot): Spot => {
       const { x, y } = onSpiral(this.spots.size + 1, near ? 4 : 50)
       const spot = former.get(key) ?? {
@@ -77,6 +79,7 @@ export class Layout {
       this.spots.set(key, placed)
       return placed
     }
+
     if (!viewModel.run) for (const name of largest) place(groupKey(name), name)
     for (const node of nodes) {
       const groups =
@@ -86,6 +89,7 @@ export class Layout {
       const source = place(node.id, node.name, node, groups[0])
       for (const target of groups) this.memberships.push({ source, target })
     }
+
     const shape = [
       aspect.toFixed(1),
       this.memberships.length,
@@ -153,6 +157,7 @@ export class Layout {
     const pull = ({ node }: Spot): number =>
       node?.kind === 'host' && this.spots.size > 8 ? 0.5 : 0.06
     const stretch = Math.sqrt(Math.max(0.4, Math.min(2.5, aspect)))
+
     this.#forces
       .force('members', null)
       .nodes([...this.spots.values()])

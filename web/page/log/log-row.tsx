@@ -24,6 +24,7 @@ interface RowProps {
 export function Row(props: RowProps): VNode {
   const { row, clockOffsetMs, pattern, isTabStop } = props
   const [isOpen, setOpen] = useState(false)
+
   // Memoized, because the page renders five times a second and most rows do not change.
   return useMemo(() => {
     const { id, level, event, text } = row
@@ -32,6 +33,7 @@ export function Row(props: RowProps): VNode {
     const line = (whole: string): VNode => (
       <Highlighted text={plain(whole, LINE_LENGTH_MAX)} pattern={pattern} />
     )
+
     return (
       <li class={isNote ? `note ${event}` : level} data-id={id}>
         <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
@@ -60,8 +62,10 @@ function RecordDetails({ row, pattern, chooseNode }: RowProps): VNode {
   const whole = (all: string): VNode => (
     <Highlighted text={plain(all, WHOLE_LENGTH)} pattern={pattern} />
   )
+
   const element = useRef<HTMLDivElement>(null)
   useLayoutEffect(() => element.current?.parentElement?.scrollIntoView({ block: 'nearest' }), [])
+
   return (
     <div class="whole" ref={element}>
       {text !== '' && <p>{whole(text)}</p>}

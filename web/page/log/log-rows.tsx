@@ -20,10 +20,12 @@ export function Rows(props: {
   const anchor = useRef<{ readonly row: HTMLElement; readonly top: number } | undefined>(undefined)
   const wasAtEnd = useRef(true)
   const [focusedId, setFocusedId] = useState<number>()
+
   const pattern = useMemo(() => {
     const words = wordsOf(filter.search)
     return words.length > 0 ? patternOf(words) : undefined
   }, [filter.search])
+
   const stick = (): void => {
     if (!reader.list.isHeld) scroller.current?.scrollTo(0, scroller.current.scrollHeight)
   }
@@ -32,6 +34,7 @@ export function Rows(props: {
     observer.observe(scroller.current!)
     return () => observer.disconnect()
   }, [])
+
   useLayoutEffect(() => {
     const list = scroller.current!
     if (!isHeld) for (const row of list.querySelectorAll('[open]')) row.removeAttribute('open')
@@ -39,6 +42,7 @@ export function Rows(props: {
     anchor.current = undefined
     stick()
   }, [rows, isHeld])
+
   const handleScroll = (): void => {
     const list = scroller.current!
     const isAtEnd = list.scrollHeight - list.clientHeight - list.scrollTop <= END_PIXELS
@@ -46,17 +50,20 @@ export function Rows(props: {
     else if (!wasAtEnd.current && reader.list.isHeld && !isInUse(list)) reader.release()
     wasAtEnd.current = isAtEnd
   }
+
   const handleFocus = ({ target }: Event): void => {
     const row = (target as Element).closest('li')
     if (row === null) return
     setFocusedId(Number(row.getAttribute('data-id')))
     reader.hold()
   }
+
   const showEarlier = (): void => {
     const row = scroller.current!.querySelector('li')!
     anchor.current = { row, top: row.offsetTop }
     reader.showEarlier()
   }
+
   const tabStop = (isHeld && rows.find(({ id }) => id === focusedId)) || rows.at(-1)
   return (
     <div class="scroll" ref={scroller} onScroll={handleScroll}>

@@ -11,6 +11,7 @@ let view: typeof script | undefined
 export function LogPane({ viewer }: PaneProps): VNode {
   const place = useRef<HTMLDivElement>(null)
   const [hasFailed, setFailed] = useState(false)
+
   useLayoutEffect(() => {
     if (view !== undefined || hasFailed) return
     Promise.all([load('lyre/log.js'), loadStyles('lyre/log.css')]).then(
@@ -21,11 +22,13 @@ export function LogPane({ viewer }: PaneProps): VNode {
       () => setFailed(true),
     )
   }, [hasFailed])
+
   useLayoutEffect(() => view?.draw(place.current!, viewer))
   useLayoutEffect(() => {
     const element = place.current!
     return () => view?.draw(element, undefined)
   }, [])
+
   return (
     <section class="logs" aria-label="Log">
       {hasFailed && (

@@ -20,9 +20,11 @@ function LogView({ viewer }: { readonly viewer: Viewer }): VNode {
   const [, setCount] = useState(0)
   const [reader] = useState(() => new LogReader(viewer, () => setCount((count) => count + 1)))
   useLayoutEffect(() => () => reader.close(), [])
+
   reader.choose(viewer.log)
   const choose = (changes: Partial<LogFilter>): void =>
     viewer.change({ log: { ...viewer.log, ...changes } })
+
   const { rows, page, filter } = reader.list
   return (
     <>
@@ -51,6 +53,7 @@ function Filters(props: Shown & { readonly choose: (changes: Partial<LogFilter>)
   const { filter, page, choose } = props
   const chosen = filter.node === undefined ? [] : [filter.node]
   const names = [...new Set([...(page?.nodes ?? []), ...chosen])].sort(inOrder)
+
   return (
     <div class="choices">
       <h2 class="spoken">Log</h2>

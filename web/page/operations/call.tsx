@@ -17,12 +17,14 @@ export function Call(props: {
   const { request, nodeName, at, state, values, valueCount, error } = call
   const card = useRef<HTMLLIElement>(null)
   const isWaiting = state === 'waiting'
+
   // Scrolls the answer to the latest call into view, because on a phone it would appear off screen below the form.
   const hasWaited = useRef(isWaiting)
   useLayoutEffect(() => {
     if (isWaiting || !hasWaited.current || card.current?.previousSibling) return
     card.current?.scrollIntoView({ block: 'nearest' })
   }, [isWaiting])
+
   const kind =
     state === 'failed' ? 'bad' : state === 'lost' || state === 'cancelled' ? 'warn' : undefined
   const notes = {
@@ -34,6 +36,7 @@ export function Call(props: {
     cancelled: 'The method may have run, wholly or in part.',
     lost: 'The connection to the server was lost. The method may have run or not.',
   }
+
   return (
     <li ref={card} class={kind}>
       <div class="spread">

@@ -49,6 +49,7 @@ function Feed({ row, viewer }: { readonly row: FeedRow; readonly viewer: Viewer 
   const { name, node, roles, entries, bytes, bytesMax, readers } = row
   const trouble = troubleOfFeed(row)
   const size = `${numberOf(entries)} ${entries === 1 ? 'entry' : 'entries'}, ${sizeOf(bytes)} of ${sizeOf(bytesMax)}`
+
   return (
     <li class={trouble}>
       <div class="spread">

@@ -93,6 +93,7 @@ export function WithdrawnOffer(
 function Offer(props: OfferProps): VNode {
   const { id, name, from, group, files, bytes, counts } = props.row
   const [isOpen, setOpen] = useState(false)
+
   return (
     <li class={troubleOfOffer(props.row)}>
       <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
@@ -155,10 +156,12 @@ function Files({ viewer, viewModel, row }: OfferProps): VNode {
   const [problem, setProblem] = useState('')
   const [begun] = useState(new Set<string | undefined>())
   const listed = useReply<OfferFiles>(viewer, { offerFiles: offer, search }, attempt)
+
   const download = async (file?: string): Promise<void> => {
     if (begun.has(file)) return
     begun.add(file)
     setProblem('')
+
     try {
       const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
       const ticket = await viewer.request<string>({ download: offer, file, timeZone })
@@ -172,6 +175,7 @@ function Files({ viewer, viewModel, row }: OfferProps): VNode {
     }
     setTimeout(() => begun.delete(file), DOUBLE_TAP_MS)
   }
+
   if (listed === undefined) return <p>Asking for the list of files…</p>
   if (listed instanceof Error) {
     return (
@@ -185,6 +189,7 @@ function Files({ viewer, viewModel, row }: OfferProps): VNode {
       </div>
     )
   }
+
   const more = listed.count - listed.files.length
   return (
     <>

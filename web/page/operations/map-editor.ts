@@ -89,6 +89,7 @@ export function useEditor(map: EditedMap): Editor {
       saveChange(map, change, outcome?.kind === 'doubt', onWritten),
     )
   }
+
   const remove = (key: string): void => {
     const title = settings.titleOf(key)
     if (!confirm(`Delete ${label(title, 255)} on all nodes?`)) return
@@ -100,11 +101,13 @@ export function useEditor(map: EditedMap): Editor {
       ),
     )
   }
+
   const take = (row: Row): void => {
     const { key, value, expiresInMs } = row
     const expires = expiresInMs === undefined ? '' : `${Math.ceil(expiresInMs / 1_000)}s`
     replace({ ...EMPTY, key, text: textOf(value), expires, taken: { ...row } })
   }
+
   const edit = (changes: Partial<Draft>): void => replace({ ...draft, ...changes })
   return { ...change, outcome, others, edit, save, remove, take, clear: () => replace(EMPTY) }
 }

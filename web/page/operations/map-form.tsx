@@ -19,16 +19,19 @@ interface FormProps {
 export function EntryForm(props: FormProps): VNode {
   const { draft, filled, outcome, others, save, clear } = props.editor
   const form = useRef<HTMLFormElement>(null)
+
   // On a phone, the result may be off screen below a long list.
   useEffect(() => {
     if (outcome !== undefined) form.current?.lastElementChild?.scrollIntoView({ block: 'nearest' })
   }, [outcome?.text])
+
   useLayoutEffect(() => {
     const value = '.form-field [aria-describedby], [aria-label=Value]'
     // A search can move the form, and must keep the focus.
     if (draft.taken === undefined || document.activeElement?.matches('[type=search]')) return
     form.current?.querySelector<HTMLElement>(value)?.focus()
   }, [draft.taken])
+
   const close = (): void => {
     form.current?.closest('li')?.querySelector('button')?.focus()
     clear()
@@ -71,6 +74,7 @@ function isFailure(outcome: Editor['outcome']): boolean {
 function Fields(props: FormProps & { readonly hasFailed: boolean }): VNode {
   const { map, settings, isInRow, hasFailed } = props
   const { draft, key, filled, edit } = props.editor
+
   // The keys of a pattern, such as cards, often expire. A single setting rarely does.
   const hasExpiry =
     !isInRow || draft.taken?.expiresInMs !== undefined || !settings.keys.includes(key)
@@ -78,6 +82,7 @@ function Fields(props: FormProps & { readonly hasFailed: boolean }): VNode {
     (value) => typeof value === 'string' && value.includes('\n'),
   )
   const example = plain(settings.patterns[0] ?? 'card/*', 60).replaceAll('*', '17')
+
   return (
     <>
       <div class="choices">

@@ -25,6 +25,7 @@ export function MapRow(props: RowProps): VNode {
   const title = settings.titleOf(key)
   const name = title === key ? label(key) : `${label(key)}: ${label(title)}`
   const unset = value === undefined ? 'not set' : 'not set, so this default applies'
+
   return (
     <li class="spread">
       <div>

@@ -104,6 +104,7 @@ function OpenMap({ name, viewer, canAct, descriptions }: ViewProps): VNode {
   const settings = useMemo(() => new DeclaredSettings(name, descriptions), [name, descriptions])
   const refused = useRefused(copy, settings)
   const editor = useEditor({ viewer, copy, stranded, settings })
+
   const keys = useMemo(
     () => keysOf(copy, settings),
     [copy, version, settings, copy.status?.isCaughtUp],
@@ -119,11 +120,13 @@ function OpenMap({ name, viewer, canAct, descriptions }: ViewProps): VNode {
 
   const { status } = copy
   if (status === undefined && error === undefined) return <p>Looking…</p>
+
   const rows = found.slice(0, countMax).flatMap((key) => rowOf(copy, settings, key) ?? [])
   const isTaken = editor.filled && editor.draft.taken?.key === editor.key
   const edited = isTaken ? rows.find(({ key }) => key === editor.key) : undefined
   const form = <EntryForm map={name} editor={editor} settings={settings} isInRow={!!edited} />
   const common = { settings, refused, actions: canAct ? editor : undefined }
+
   return (
     <>
       {error !== undefined && <p class="failure sentence">{plain(error.message)}</p>}

@@ -27,12 +27,14 @@ export function Maps(props: PaneProps & { readonly rows: readonly PeerMap[] }): 
 function MapCard({ row, viewer, viewModel }: PaneProps & { readonly row: PeerMap }): VNode {
   const place = useRef<HTMLDivElement>(null)
   const [state, setState] = useState<'closed' | 'loading' | 'open' | 'failed'>('closed')
+
   const toggle = async (isOpen: boolean): Promise<void> => {
     setState(isOpen ? 'loading' : 'closed')
     if (!isOpen) return
     view ??= await load('lyre/maps.js').catch(() => view)
     setState((now) => (now === 'closed' ? now : view === undefined ? 'failed' : 'open'))
   }
+
   const { descriptions = [] } = operatorOf(viewer).overview ?? {}
   const props = { name: row.name, viewer, canAct: viewModel.canAct, descriptions }
   useLayoutEffect(() => view?.draw(place.current!, state === 'open' ? props : undefined))
@@ -40,6 +42,7 @@ function MapCard({ row, viewer, viewModel }: PaneProps & { readonly row: PeerMap
     const element = place.current!
     return () => view?.draw(element, undefined)
   }, [])
+
   // The server reads a map through a node of this name, which stores nothing.
   const nodes = row.nodes.filter((name) => name !== 'page')
   return (

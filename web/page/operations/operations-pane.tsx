@@ -39,12 +39,14 @@ export function OperationsPane(props: PaneProps): VNode {
     heading?.focus({ preventScroll: true })
     heading?.scrollIntoView()
   })
+
   const { overview, form } = operator
   const { canAct } = props.viewModel
   const [services, offers] = [rowsOf(overview?.services), rowsOf(overview?.offers)]
   const [roles, feeds] = [rowsOf(overview?.roles), rowsOf(overview?.feeds)]
   const maps = rowsOf(overview?.maps)
   const withdrawn = overview ? withdrawnOf(props.viewModel, offers) : []
+
   const troubles: Readonly<Record<Topic, readonly Trouble[]>> = {
     services: services.map(() => undefined),
     maps: maps.map(() => undefined),
@@ -52,6 +54,7 @@ export function OperationsPane(props: PaneProps): VNode {
     feeds: feeds.map(troubleOfFeed),
     offers: [...withdrawn.map((): Trouble => 'bad'), ...offers.map(troubleOfOffer)],
   }
+
   // The form and the results stay when the last service has gone.
   const hasForm = canAct && overview && (services.length > 0 || form.service !== undefined)
   const contents: Readonly<Record<Topic, ComponentChildren>> = {
@@ -74,6 +77,7 @@ export function OperationsPane(props: PaneProps): VNode {
       </>
     ),
   }
+
   return (
     <section class="operations" aria-label="Operate">
       <div class="topics">

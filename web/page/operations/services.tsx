@@ -51,12 +51,14 @@ function Caller({ viewer, rows, operator }: CallerProps): VNode {
   const { service, method } = request
   const methods = methodsOf(targets)
   const doubts = log.doubtsAbout(request)
+
   const isReady = (): boolean =>
     viewer.isConnected && settle(operator, rows).targets.length > 0 && form.request.method !== ''
   const change = (act: (value: string) => unknown) => (value: string) => {
     act(value)
     operator.update()
   }
+
   const submit = (event: Event): void => {
     event.preventDefault()
     // Checks again, because keystrokes can arrive before the next render.
@@ -65,6 +67,7 @@ function Caller({ viewer, rows, operator }: CallerProps): VNode {
     if (form.described?.filled.some(hasMistake)) operator.update()
     else void log.call(form.request, form.node?.name)
   }
+
   return (
     <>
       <form onSubmit={submit}>
@@ -236,6 +239,7 @@ function Arguments({ operator }: { readonly operator: Operator }): VNode {
     form.args = args
     operator.update()
   }
+
   return (
     <fieldset class="arguments">
       <legend>Arguments: JSON or text, one in each field</legend>

@@ -57,6 +57,7 @@ export function cardsOf(viewModel: ViewModel, sources: Sources): Card[] {
   const troubles = groupBy(sources.troubles, ({ node }) => node?.id ?? '')
   const statusOf = new Map(statuses.map((status) => [status.node, status]))
   const keys = cardKeysOf(nodes)
+
   const cards = nodes
     .filter(({ condition, death }) => condition !== 'gone' || death)
     // The server acts for the page through nodes of this name, which are no devices.
@@ -80,6 +81,7 @@ export function cardsOf(viewModel: ViewModel, sources: Sources): Card[] {
     cards.filter(({ node }) => !node.death),
     sources.overview,
   )
+
   const rank = ({ node, troubles, controls, rows }: Card): number =>
     [controls[0], troubles[0], rows[0], node.kind === 'program', true].findIndex(Boolean)
   return cards.sort(
@@ -92,6 +94,7 @@ function addWork(cards: readonly Card[], overview: Overview | undefined): void {
   const byName = groupBy(cards, ({ node }) => node.name)
   const add = (card: Card | undefined, text: string, isLeading = false): unknown =>
     card?.duties.push({ text, isLeading })
+
   for (const { name: service, nodes } of rowsOf(overview?.services)) {
     for (const { uuid, methods } of nodes) {
       const card = byId.get(uuid)
@@ -101,6 +104,7 @@ function addWork(cards: readonly Card[], overview: Overview | undefined): void {
       card?.methods.push(...(methods.length > 0 ? listed : [{ service }]))
     }
   }
+
   for (const { role, leader, contenders, voters } of rowsOf(overview?.roles)) {
     const names = new Set([...contenders, ...(voters === 'none' ? [] : voters)])
     for (const card of [...names].flatMap((name) => byName.get(name) ?? [])) {
@@ -108,6 +112,7 @@ function addWork(cards: readonly Card[], overview: Overview | undefined): void {
       else add(card, `${contenders.includes(card.node.name) ? 'stands by' : 'votes'} for ${role}`)
     }
   }
+
   for (const { name, uuid } of rowsOf(overview?.feeds)) add(byId.get(uuid), `feed ${name}`)
   for (const { name, from } of rowsOf(overview?.offers))
     add(byName.get(from)?.[0], `offers ${name}`)

@@ -24,6 +24,7 @@ export function NodeCard(props: CardProps): VNode {
     viewer.table.filter = node.name
     viewer.change({ pane: 'values' })
   }
+
   return (
     <li class={`card ${troubles[0] ? `is-${troubles[0].kind}` : ''} ${node.death ? 'dead' : ''}`}>
       <div class="heading">
@@ -87,11 +88,13 @@ function Reading({ viewer, viewModel, row }: PaneProps & { readonly row: ValueRo
     </>
   )
   if (row.line === undefined) return <div class="reading">{content}</div>
+
   const { line, area } = trends.pathsOf(row.id)
   const plot = (): void => {
     if (!plots.has(row.key)) plots.toggle(row.key)
     viewer.change({ pane: 'values' })
   }
+
   return (
     <button type="button" class="reading" onClick={plot}>
       <span class="spoken">Plot </span>
@@ -106,8 +109,10 @@ function Reading({ viewer, viewModel, row }: PaneProps & { readonly row: ValueRo
 
 function Chips({ viewer, viewModel, card: { node, duties, methods } }: CardProps): VNode | null {
   if (duties.length + methods.length === 0) return null
+
   const restCount = Math.max(0, duties.length - CHIPS_MAX) + Math.max(0, methods.length - CHIPS_MAX)
   const target = { uuid: node.id, name: node.name }
+
   return (
     <ul class="chips">
       {duties.slice(0, CHIPS_MAX).map(({ text, isLeading }, index) => (

@@ -22,6 +22,7 @@ export function OverviewPane(props: PaneProps): VNode {
   const { overview } = useOperator(viewer)
   const [search, setSearch] = useState('')
   const [countMax, setCountMax] = useState(CARDS_MAX)
+
   const readings = useMemo(() => readingsByNode(table.rows.values()), [table.shape])
   const troubles = troublesOf(viewModel, overview)
   const wanted = search.trim().toLowerCase()
@@ -31,10 +32,12 @@ export function OverviewPane(props: PaneProps): VNode {
       word?.toLowerCase().includes(wanted),
     ),
   )
+
   const cards = found.slice(0, countMax)
   trends.wanted = cards
     .flatMap((card) => card.readings.slice(0, READINGS_MAX))
     .flatMap(({ id, number }) => (number === undefined ? [] : id))
+
   return (
     <section class="overview" aria-label="Overview">
       <TroubleList {...props} troubles={troubles} />

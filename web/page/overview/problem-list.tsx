@@ -17,6 +17,7 @@ export function TroubleList(props: PaneProps & { readonly troubles: readonly Tro
   const [kind, heading] = verdictOf(props)
   const unknownCount =
     props.viewModel.statuses?.filter(({ state }) => state === 'unknown').length ?? 0
+
   return (
     <section class={`verdict is-${kind}`} aria-label="What is wrong">
       <div class="heading">
@@ -70,6 +71,7 @@ function Line({ viewer, viewModel, trouble }: PaneProps & { readonly trouble: Tr
   const { kind, who, text, node, beganAt, topic, dismissal } = trouble
   const name = <Unbroken text={label(who)} />
   const open = (): void => (topic ? operatorOf(viewer).open(topic) : viewer.choose(node?.id))
+
   return (
     <li class={`is-${kind}`}>
       <span class="severity">{{ bad: 'Problem', warn: 'Warning', note: 'Note' }[kind]}</span>

@@ -109,6 +109,7 @@ export function reportedTroubles(viewModel: ViewModel): Trouble[] {
     const node = byId.get(id)
     return { node, who: node?.name ?? '' }
   }
+
   const troubles = [...missingDevicesOf(viewModel), ...unreachableOf(viewModel)]
   for (const { node, problems, omittedCount } of statuses) {
     for (const problem of problems.filter((one) => !isShared(one)))
@@ -116,6 +117,7 @@ export function reportedTroubles(viewModel: ViewModel): Trouble[] {
     const text = `has ${counted(omittedCount, 'more problem')}`
     if (omittedCount > 0) troubles.push({ ...about(node), kind: 'warn', text })
   }
+
   const reports = statuses.map(({ node, problems }) => ({ name: about(node).who, problems }))
   for (const cause of sharedCausesOf(reports)) {
     const { subject: who, text } = cause.problem
@@ -123,6 +125,7 @@ export function reportedTroubles(viewModel: ViewModel): Trouble[] {
     const line = { ...lineOf(cause.problem), text: `${text} (${describeNoticers(cause)})` }
     troubles.push({ ...line, who, node, isQuote: true })
   }
+
   for (const crash of crashes) {
     const { code, subject: who, text } = crash
     const node = nodes.findLast(({ name }) => name === who)
@@ -130,6 +133,7 @@ export function reportedTroubles(viewModel: ViewModel): Trouble[] {
     const rest = text.startsWith(`${who} `) ? text.slice(who.length + 1) : text
     troubles.push({ ...lineOf(crash), who, node, dismissal, text: rest })
   }
+
   const problemsOf = new Map(statuses.map(({ node, problems }) => [node, problems]))
   for (const { node, id, name, reason, at } of failedUpdates) {
     const version = id.slice(0, 8)
@@ -137,6 +141,7 @@ export function reportedTroubles(viewModel: ViewModel): Trouble[] {
     const text = `failed to update ${name} to version ${version}${reason && `: ${reason}`}`
     troubles.push({ ...about(node), kind: 'bad', text, beganAt: at, topic: 'offers' })
   }
+
   return troubles
 }
 
@@ -160,6 +165,7 @@ function seenTroubles(
   overview: Overview | undefined,
 ): Trouble[] {
   if (overview?.isEarly !== false) return []
+
   const problems = statuses.flatMap(({ problems }) => problems)
   const nonReporting = new Set(
     statuses.flatMap(({ node, state }) => (state === 'unknown' ? node : [])),
@@ -174,11 +180,13 @@ function seenTroubles(
     problems.some(
       ({ subject, severity }) => subject === name && (severity === 'problem' || kind === 'warn'),
     )
+
   const troubles: Trouble[] = []
   for (const row of rowsOf(overview.roles)) {
     const { role: who, leader, missing } = row
     const kind = troubleOfRole(row)
     if (kind === undefined || !hasNonReportingMember(row) || isReported(who, kind)) continue
+
     const weakness =
       missing.length > 0
         ? `lacks the vote of ${missing.join(', ')}`
@@ -190,6 +198,7 @@ function seenTroubles(
       text: leader ? weakness : `has no leader. ${whyNoLeader(row)}`,
     })
   }
+
   for (const row of rowsOf(overview.feeds)) {
     if (troubleOfFeed(row) !== 'bad' || !nonReporting.has(row.uuid) || isReported(row.name, 'bad'))
       continue
@@ -197,5 +206,6 @@ function seenTroubles(
     const text = `will soon delete unread entries of the feed ${row.name}, which is nearly full`
     troubles.push({ kind: 'bad', who: row.node, node, text, topic: 'feeds' })
   }
+
   return troubles
 }

@@ -64,6 +64,7 @@ export class Chart {
         most = Math.max(most, number)
       }
     }
+
     const isSwitch = states !== undefined && least >= 0 && most <= 1
     const { labels, heightOf } = isSwitch
       ? { labels: states, heightOf: Number }
@@ -74,6 +75,7 @@ export class Chart {
     const heights = lines.map(({ numbers }) =>
       numbers.map((number) => (number === null ? null : heightOf(number))),
     )
+
     const style = getComputedStyle(this.#element)
     const colours = ['soft', 'rule', ...lines.map(({ colour }) => colour)].map((name) =>
       style.getPropertyValue(`--${name}`),
@@ -82,6 +84,7 @@ export class Chart {
       this.#plot?.setData([times, ...heights])
       return
     }
+
     this.#colours = colours.join()
     this.#plot?.destroy()
     this.#plot = new UPlot(this.#options(colours), [times, ...heights], this.#element)
@@ -99,6 +102,7 @@ export class Chart {
   #options([stroke = '', rule = '', ...colours]: readonly string[]): UPlot.Options {
     const isFew = colours.length <= FEW
     const axis = { stroke, font: FONT, grid: { stroke: rule, width: 1 }, ticks: { show: false } }
+
     return {
       ...this.#size(),
       ms: 1,

@@ -23,11 +23,13 @@ export function PlotCard({ viewer, viewModel, plot }: PaneProps & { readonly plo
   const element = useRef<HTMLDivElement>(null)
   const [chart, setChart] = useState<Chart | 'failed'>()
   const [pointed, setPointed] = useState<number>()
+
   const select = (fromAt: number, toAt: number): void => {
     const offsetMs = viewer.clockOffsetMs
     plots.zoomTo({ fromAt: fromAt - offsetMs, toAt: toAt - offsetMs }, viewer.viewModel!.now)
     viewer.change({})
   }
+
   useEffect(() => {
     if (chart !== undefined) return () => chart !== 'failed' && chart.close()
     load('lyre/plot.js').then(
@@ -38,10 +40,12 @@ export function PlotCard({ viewer, viewModel, plot }: PaneProps & { readonly plo
     )
     return undefined
   }, [chart])
+
   // Scrolls to the top, where a new plot appears. Which of these two elements scrolls depends on the screen size.
   useEffect(() => {
     for (const name of ['.plots', '.values']) element.current?.closest(name)?.scrollTo(0, 0)
   }, [])
+
   const { key, rows } = plot
   const { times, lines } = useMemo(() => plots.dataOf(plot, viewModel.now), [plots.version, rows])
   const shown = rows.map((row) => plot.shows(table.nameOf(row)))
@@ -49,6 +53,7 @@ export function PlotCard({ viewer, viewModel, plot }: PaneProps & { readonly plo
   const states = STATES.find(
     (words) => texts.length > 0 && texts.every((text) => words.includes(text)),
   )
+
   useEffect(() => {
     if (chart === undefined || chart === 'failed') return
     chart.draw({
@@ -59,11 +64,13 @@ export function PlotCard({ viewer, viewModel, plot }: PaneProps & { readonly plo
       states,
     })
   }, [chart, times, shown.join()])
+
   const textOf = (row: ValueRow, index: number): string => {
     if (pointed === undefined) return table.nodes.get(row.node)?.death ? 'gone' : row.text
     const number = lines[index]?.[pointed] ?? null
     return number === null ? '–' : (states?.[number] ?? String(number))
   }
+
   return (
     <section class="plot" aria-label={`Plot of ${label(key)}`}>
       <Title viewer={viewer} viewModel={viewModel} plot={plot} pointedAt={times[pointed ?? -1]} />
@@ -98,19 +105,23 @@ function Title({ viewer, viewModel, plot, pointedAt }: TitleProps): VNode {
   const { table, plots } = viewer
   const { key, rows } = plot
   const [failure, setFailure] = useState('')
+
   const zoomIn = (): void => {
     // The first zoom keeps the right half, so that the latest points stay visible.
     plots.move(plots.zoom ? [0.25, -0.25] : [0.5, 0], viewModel.now)
     viewer.change({})
   }
+
   const save = (): void => {
     setFailure('')
     load('lyre/plot.js')
       .then(({ savePoints }) => savePoints(viewer, plot, plots.period(viewModel.now)))
       .catch(({ message }) => setFailure(message))
   }
+
   const units = new Set(rows.map(({ unit }) => unit))
   const [unit] = units.size === 1 ? units : []
+
   return (
     <>
       <div class="title">
@@ -174,10 +185,12 @@ function Legend({ viewer, plot, texts }: LegendProps): VNode {
   const { table } = viewer
   const { rows } = plot
   const shown = rows.map((row) => plot.shows(table.nameOf(row)))
+
   const toggle = (name: string): void => {
     if (!plot.exceptions.delete(name)) plot.exceptions.add(name)
     viewer.change({})
   }
+
   return (
     <div class="lines" role="toolbar" aria-label="Nodes in the plot" onKeyDown={moveFocus}>
       {rows.map((row, index) => (

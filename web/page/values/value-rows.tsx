@@ -19,6 +19,7 @@ export function ValueRows(props: RowsProps): VNode {
   const [top, setTop] = useState(0)
   const [count, setCount] = useState(0)
   const [current, setCurrent] = useState<{ id: number; isMoved?: true; isKey?: boolean }>()
+
   const measure = (): void => {
     const { scrollTop, clientHeight } = scroller.current!
     const rowHeight =
@@ -26,11 +27,13 @@ export function ValueRows(props: RowsProps): VNode {
     setTop(Math.floor(scrollTop / rowHeight))
     setCount(Math.ceil(clientHeight / rowHeight))
   }
+
   useLayoutEffect(() => {
     const observer = new ResizeObserver(measure)
     observer.observe(scroller.current!)
     return () => observer.disconnect()
   }, [])
+
   useLayoutEffect(
     () => void scroller.current!.scrollTo(0, 0),
     [table.filter, table.column, table.isDescending],
@@ -40,20 +43,24 @@ export function ValueRows(props: RowsProps): VNode {
     const buttons = scroller.current!.querySelectorAll<HTMLElement>('tbody [tabindex="0"]')
     buttons[current.isKey ? buttons.length - 1 : 0]?.focus()
   }, [current])
+
   const first = Math.max(0, Math.min(top, rows.length - count) - SPARE)
   const inSight = rows.slice(first, first + count + 2 * SPARE)
   const tabStop = inSight.find(({ id }) => id === current?.id) ?? rows[top] ?? inSight[0]
+
   // Moves the focus between rows with the arrow keys, so that Tab does not have to step through every row.
   const moveFocus = (event: KeyboardEvent): void => {
     const moves = { ArrowUp: -1, ArrowDown: 1, PageUp: -count, PageDown: count }
     const by = { ...moves, Home: -rows.length, End: rows.length }[event.key]
     if (by === undefined) return
+
     event.preventDefault()
     const index = Math.max(0, Math.min(rows.length - 1, rows.indexOf(tabStop!) + by))
     if (!inSight.includes(rows[index]!)) setTop(index)
     const isKey = (event.target as Element).hasAttribute('aria-pressed')
     setCurrent({ id: rows[index]!.id, isMoved: true, isKey })
   }
+
   const order = table.isDescending ? 'descending' : 'ascending'
   return (
     <section
@@ -108,10 +115,12 @@ function Cells({
   const { table, plots } = viewer
   const node = table.nodes.get(row.node)
   const [name, key, text] = [label(table.nameOf(row), 255), label(row.key, 700), plain(row.text)]
+
   const plot = (): void => {
     plots.toggle(row.key)
     viewer.change({})
   }
+
   return (
     <>
       <td>

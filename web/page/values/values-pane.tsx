@@ -18,6 +18,7 @@ export function ValuesPane(props: PaneProps): VNode {
     document.querySelector('.rows tbody :focus-visible') !== null,
   )
   const { size } = table.rows
+
   return (
     <section class="values" aria-label="Values">
       <div class="title">

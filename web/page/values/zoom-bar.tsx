@@ -8,6 +8,7 @@ import { dayTime } from '../text-formatting.ts'
 export function ZoomBar({ viewer, viewModel }: PaneProps): VNode | null {
   const { plots, clockOffsetMs } = viewer
   if (plots.zoom === undefined || plots.all.length === 0) return null
+
   const { fromAt, toAt } = plots.zoom
   const move = (from: number, to: number) => (): void => {
     plots.move([from, to], viewModel.now)
@@ -17,6 +18,7 @@ export function ZoomBar({ viewer, viewModel }: PaneProps): VNode | null {
     plots.zoomTo(undefined, viewModel.now)
     viewer.change({})
   }
+
   return (
     <fieldset class="zoom" aria-label="Zoom">
       <IconButton name="earlier" title="Earlier" onClick={move(-0.5, -0.5)} />

@@ -53,12 +53,14 @@ export async function serveAppFile(
       // Every failure becomes the same 404, so that clients learn nothing about the file system.
       throw new Refusal(404, isInApp ? 'there is no such page' : OUTSIDE_APP)
     })
+
   if (found === 'folder') {
     // Redirect to a relative location, so that it also works behind a proxy that adds a path prefix.
     const query = /\?.*/.exec(request.url ?? '')?.[0] ?? ''
     response.writeHead(307, { location: `.${path.slice(path.lastIndexOf('/'))}/${query}` }).end()
     return
   }
+
   try {
     if (!isHtml(found.name)) return await streamFile(found, frameOrigins, request, response)
     const html = rebase(toUtf8(await found.handle.readFile()), found.depth)

@@ -124,6 +124,7 @@ function checkPem({ cert, certKey }: CertificateFiles, pem: Pem): X509Certificat
         : `the files of ${CERT} and ${CERT_KEY} are swapped: exchange them`,
     )
   }
+
   if (!leaf.checkPrivateKey(parseKey(certKey ?? cert, pem.key))) {
     throw new UsageError(
       `the key in ${certKey ?? cert} does not belong to the first certificate in ${cert}: use files that were made together`,
@@ -134,6 +135,7 @@ function checkPem({ cert, certKey }: CertificateFiles, pem: Pem): X509Certificat
       `the certificate in ${cert} names no host, so browsers refuse it: make one with a subjectAltName`,
     )
   }
+
   try {
     createSecureContext(pem)
   } catch (cause) {

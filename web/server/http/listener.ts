@@ -39,11 +39,13 @@ export async function listen(
       { cause },
     )
   }
+
   // closeAllConnections() would miss those that have not finished their handshake.
   const sockets = new Set<Socket>()
   server.on('connection', (socket) => sockets.add(socket.on('close', () => sockets.delete(socket))))
   // If a connection cannot be accepted, its browser tries again.
   server.on('error', () => {})
+
   return {
     server,
     close() {

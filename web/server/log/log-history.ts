@@ -45,6 +45,7 @@ export class LogHistory {
     const nodes = new Set<string>()
     const byNode: NodeRows[] = []
     let cutAt = Number.NEGATIVE_INFINITY
+
     for (const [level, rowBuffer] of this.#rowBuffers) {
       for (const nodeRows of rowBuffer.byNode) {
         nodes.add(nodeRows.node)
@@ -55,12 +56,14 @@ export class LogHistory {
         cutAt = Math.max(cutAt, rowBuffer.cutAt, nodeRows.cutAt)
       }
     }
+
     const found = latestOf(byNode, testOf(query), PAGE_ROWS_MAX + 1)
     let bytes = 0
     const rows = found.slice(0, PAGE_ROWS_MAX).filter((row) => {
       bytes += bytesOf(row)
       return bytes <= PAGE_BYTES_MAX
     })
+
     return {
       rows: rows.reverse(),
       hasEarlier: rows.length < found.length,

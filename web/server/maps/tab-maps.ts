@@ -106,6 +106,7 @@ export class TabMaps {
     const use = this.#uses.get(name) ?? this.#open(name)
     use.count++
     use.cancelIdle?.()
+
     try {
       const log = await use.opened
       if (command.verb === 'mapStranded') {
@@ -115,6 +116,7 @@ export class TabMaps {
         if (withKeys) return await checkWrites(use.node, log.map, entries as MapEntry[])
         return await log.map.check(entries as MapEntry[], { timeoutMs: timeoutMs as number })
       }
+
       checkUnchanged(log, command)
       if (command.verb !== 'mapChanges') return void (await changeMap(log.map, command))
       return await log.read(after as MapCursor | undefined, waits === true)

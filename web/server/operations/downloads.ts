@@ -110,6 +110,7 @@ export class Downloads {
     const { signal } = ending
     const abort = (): void => ending.abort()
     response.once('close', abort)
+
     let cancel = this.#clock.schedule(STALL_MS, abort)
     let left = length
     try {

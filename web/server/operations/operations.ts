@@ -100,15 +100,18 @@ export function createOperations(options: OperationsOptions): () => TabOperation
   const tails = new FeedTails(lyre)
   const offers = new OfferedFiles(lyre)
   const ownCaller = new OwnCaller(lyre)
+
   return () => {
     const calls = new PageCalls(lyre, ownCaller)
     const changes = new ReplyDiff()
+
     const run = ({ verb, fields }: Command): unknown => {
       if (!canAct && !Object.hasOwn(QUERIES, verb)) {
         throw new UsageError(
           'this page only shows, because its server has readOnly (--read-only), or peersMax (--peers-max) is 0',
         )
       }
+
       const { [verb]: value, search, file, timeZone, expires } = fields
       switch (verb) {
         case 'overview':
@@ -146,6 +149,7 @@ export function createOperations(options: OperationsOptions): () => TabOperation
           return dismiss?.(value as string)
       }
     }
+
     return { run, close: () => calls.close() }
   }
 }

@@ -52,6 +52,7 @@ export async function* archiveOf(
   const directory: Uint8Array[] = []
   let offset = 0
   const early = new Map<FileEntry, Promise<Uint8Array[]>>()
+
   for (const [index, file] of files.entries()) {
     for (const next of files.slice(index, index + AHEAD.filesMax)) {
       if (next.bytes > AHEAD.fileBytesMax || early.has(next)) continue
@@ -60,6 +61,7 @@ export async function* archiveOf(
       pieces.catch(() => {})
       early.set(next, pieces)
     }
+
     const [name, timestamp] = [nameOf(file), timestampOf(file)]
     const kind: Slot[] = [
       [VERSION, 2],
@@ -75,16 +77,19 @@ export async function* archiveOf(
       [name.length, 2],
       [timestamp.length, 2],
     ]
+
     const header = record(
       [[0x04034b50, 4], ...kind, [0, 4], [0, 4], [0, 4], ...lengths],
       name,
       timestamp,
     )
     yield header
+
     const sum = yield* inBlocks((await early.get(file)) ?? read(file.name), file.bytes)
     early.delete(file)
     const content: Slot[] = [[sum, 4], ...sizes]
     yield record([[0x08074b50, 4], ...content])
+
     const mode = (REGULAR_FILE | (file.mode ?? 0o644)) * 0x10000
     const place: Slot[] = [
       [0, 2],
@@ -102,6 +107,7 @@ export async function* archiveOf(
     )
     offset += header.length + bytesInBlocks(file.bytes) + DESCRIPTOR_BYTES
   }
+
   const entries = Buffer.concat(directory)
   yield entries
   const count: Slot = [files.length, 2]

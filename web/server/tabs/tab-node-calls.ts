@@ -129,8 +129,10 @@ export class TabNodeCalls {
       const call: BridgedCall = { service: name, method, args, options: { peer }, isExact }
       return this.#bridge.call(() => call, { signal })
     }
+
     const get = (_: object, method: string): unknown => {
       if (isExact) return (...args: unknown[]) => forward(method, args, callContext())
+
       const handler = (...given: unknown[]): unknown => {
         const context = given.pop() as CallContext
         if (!(context?.signal instanceof AbortSignal)) {
@@ -144,6 +146,7 @@ export class TabNodeCalls {
       }
       return Object.defineProperty(handler, 'length', { value: PARAMETERS })
     }
+
     const handlers = new Proxy({}, { get })
     // The tab reports the errors of its handlers itself.
     const options = { onError: (): void => {} }

@@ -68,11 +68,13 @@ export class Tabs {
     this.#clock = clock
     this.#nodeClock = lyre?.clock ?? clock
     this.#keepMs = (lyre?.timeouts.expiredTimeoutMs ?? 0) + GRACE_MS
+
     this.#log = lyre && new LiveLog(lyre)
     const maps = lyre && new TabMaps(lyre)
     this.#maps = maps
     const descriptions = lyre && new NodeDescriptions(lyre)
     this.#descriptions = descriptions
+
     this.#services = {
       viewModel,
       readLog: (query) => {
@@ -110,6 +112,7 @@ export class Tabs {
         return new TabNode(lyre, { ...options, isReadOnly }, lines)
       },
     }
+
     this.#beat()
   }
 

@@ -114,6 +114,7 @@ export class LiveView {
     this.#statuses = new Statuses(lyre)
     this.#controls = new CardControls(lyre, this.#table)
     this.#elections = new Elections(lyre, (update) => this.#add(update))
+
     const noteServers = (): void => {
       for (const { peer } of knownServers(lyre)) this.#nodeTable.handleWork(peer.uuid, 'work', now)
     }
@@ -123,10 +124,12 @@ export class LiveView {
       ...TYPES.map((type) => listen(lyre, type, this.#handle.bind(this))),
       listenToOwnValues(lyre, (own) => this.#takeOwnValue(own)),
     ]
+
     for (const own of lyre.ownValues()) this.#takeOwnValue(own)
     for (const peer of lyre.peers()) this.#nodeTable.handleEnter(peer, now)
     for (const value of knownValues(lyre)) this.#takeValue(value)
     noteServers()
+
     this.#syncMonitor = new SyncMonitor(lyre)
     this.#poll()
   }
@@ -160,14 +163,18 @@ export class LiveView {
     const { uuid, clock } = this.#lyre
     const now = Math.ceil(clock.uptime())
     this.#gaps.noticeSleep(now)
+
     const nodes = this.#nodeTable.nodes(now)
     const peers = nodes.filter(({ kind, condition }) => kind !== 'host' && condition !== 'gone')
     const members = new Set(membersOf(nodes, query.group).map(({ id }) => id))
+
     const firstBar = Math.floor(now / BAR_MS) - BARS + 1
     const bootAt = Math.round(clock.wall() - now)
     if (Math.abs(bootAt - this.#bootAt) > CLOCK_JUMP_MS) this.#bootAt = bootAt
+
     const { statuses, crashes } = this.#statuses.get(now)
     const answers = this.#syncMonitor.renew()
+
     return {
       now,
       ...(query.table && {
@@ -210,6 +217,7 @@ export class LiveView {
   #handle(event: WatchedEvent): void {
     const now = this.#lyre.clock.uptime()
     this.#gaps.noticeSleep(now)
+
     if (event.type === 'enter') {
       this.#gaps.handleEnter(event.peer.uuid)
       this.#nodeTable.handleEnter(event.peer, now)
@@ -223,11 +231,13 @@ export class LiveView {
       this.#nodeTable.handleExit(event.peer, event.cause, now)
       if (isLockedOut(event.peer, this.#lyre)) this.#nodeTable.dismiss(event.peer.uuid)
     }
+
     const isShown =
       event.type === 'value'
         ? this.#takeValue(event) && !isDeepStrictEqual(event.value, event.previous)
         : !('group' in event && isInternal(event.group))
     if (!isShown) return
+
     const update = { node: event.peer.uuid, who: event.peer.name, ...describe(event, this.#lyre) }
     if (event.type === 'value') this.#add(update, this.#values)
     else this.#add(update, update.kind === 'message' ? this.#messages : this.#changes)
@@ -296,16 +306,19 @@ function describe(event: WatchedEvent, host: Lyre): NewViewEvent {
       if (isLockedOut(event.peer, host))
         return { kind: 'change', text: 'is locked out by the list of devices' }
       return { kind: event.cause === 'goodbye' ? 'change' : 'trouble', text: EXITS[event.cause] }
+
     case 'join':
     case 'leave':
     case 'leader': {
       const verb = { join: 'joined', leave: 'left', leader: 'leads' }[event.type]
       return { kind: 'change', text: `${verb} ${event.group}`, group: event.group }
     }
+
     case 'evasive':
       return { kind: 'trouble', text: 'has gone quiet (evasive)' }
     case 'silent':
       return { kind: 'trouble', text: 'does not answer (silent)' }
+
     case 'shout':
       return {
         kind: 'message',
@@ -316,6 +329,7 @@ function describe(event: WatchedEvent, host: Lyre): NewViewEvent {
     case 'whisper':
       // Omit the content, because a whisper is meant for the program, not for everybody who sees the page.
       return { kind: 'message', text: `whispered to ${host.name}`, peer: host.uuid }
+
     case 'value': {
       const { key, value } = event
       const what =
@@ -344,12 +358,14 @@ function detailsOf(lyre: Lyre, uuid: string): ViewDetails | null {
   const isHost = uuid === lyre.uuid
   const node = isHost ? lyre : lyre.peer(uuid)
   if (node === undefined) return null
+
   const values = isHost
     ? lyre.ownValues()
     : knownValues(lyre).filter((each) => each.peer.uuid === uuid)
   const services = isHost
     ? ownServices(lyre)
     : knownServers(lyre).find((each) => each.peer.uuid === uuid)?.services
+
   return {
     Values: values
       .filter(({ key }) => isReading(key))

@@ -126,10 +126,12 @@ export class NodeTable {
     const live = this.#liveNodes.get(peer.uuid)
     if (live === undefined) return
     this.#liveNodes.delete(peer.uuid)
+
     const silentMs = cause === 'expired' ? this.#lyre.timeouts.expiredTimeoutMs : 0
     const [successor, { enteredAt: successorAt = now } = {}] = this.#findSuccessor(live, now) ?? []
     const at = Math.round(Math.max(live.activeAt, Math.min(now - silentMs, successorAt)))
     this.#table.end(peer.uuid, at)
+
     const node: ViewNode = { ...nodeOf(peer), condition: 'gone' }
     const formerMs = live.formerMs + at - live.enteredAt
     const { identity } = live
@@ -143,10 +145,12 @@ export class NodeTable {
       formerMs,
       has: live.has,
     }
+
     if (successor !== undefined) {
       this.#replace(dead, successor)
       return
     }
+
     if (isKept(peer, dead)) this.#dead.set(peer.uuid, dead)
     else this.#table.forget(peer.uuid)
     if (this.#dead.get(peer.uuid)?.absence === undefined) {

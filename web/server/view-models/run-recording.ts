@@ -79,22 +79,26 @@ export class Recording {
   viewModel(query: ViewQuery): ViewModel {
     const timeline = this.#timeline ?? this.#count()
     this.#timeline = timeline
+
     const wantedAt = Math.max(timeline.fromAt, Math.min(query.at ?? 0, timeline.toAt))
     let state = this.#seek(query.step ?? this.#stepAt(wantedAt))
     const members = new Set(membersOf(nodesOf(state), query.group).map(({ id }) => id))
     const isListed = (moment: Moment): boolean => concerns(moment, query, members)
+
     if (query.move !== undefined) {
       const isStop = (moment: Moment): boolean =>
         isListed(moment) && (query.withMessages === true || moment.kind !== 'message')
       const from = query.move === 1 ? state.step : this.#find(state.step + 1, -1, isStop)
       state = this.#seek(this.#find(from, query.move === 1 ? 1 : -1, isStop))
     }
+
     const { step } = state
     const at =
       (query.step ?? query.move) === undefined
         ? wantedAt
         : (this.#momentOf(step)?.at ?? timeline.fromAt)
     const faults = faultsOf(state, at).map(({ text }) => text)
+
     return {
       now: at,
       nodes: nodesOf(state),

@@ -118,6 +118,7 @@ export class ValueTable {
   set(node: string, { key, value, ageMs, isStale }: ValueUpdate, now: number): void {
     const owner = this.#ownerOf(node)
     const setAt = Math.round(now - ageMs)
+
     if (key.startsWith(HINT_PREFIX)) {
       const name = key.slice(HINT_PREFIX.length)
       const control = controlOfHint(value)
@@ -126,6 +127,7 @@ export class ValueTable {
       this.#setFormat(owner, name, { hint: value, now })
       return
     }
+
     const readings = readingsOf(value)
     const whole = value === null || typeof value === 'string' ? readings.get('') : undefined
     const isFailure = whole !== undefined && whole.number === undefined
@@ -140,10 +142,12 @@ export class ValueTable {
         this.#hide(entry, this.#deleted)
       }
     }
+
     for (const [path, reading] of readings) {
       const known = owner.entries.get(key)?.get(path)
       if (!known?.id && !this.#ensureCapacity(owner)) continue
       const entry = known ?? adopt({ owner, key, path, reading, setAt, ...blankLine(now) })
+
       // Plot a resent old value at its arrival time, so that it does not fill the gap during which its node was away.
       const isOld = reading.number === entry.reading.number && setAt < entry.points.at(-2)!
       Object.assign(entry, { reading, setAt, isInherited: false })
@@ -154,6 +158,7 @@ export class ValueTable {
       }
       this.#show(entry)
     }
+
     this.#trim()
   }
 

@@ -32,6 +32,7 @@ export function chooseMachines(
 ): readonly ProjectMachine[] {
   const { machines } = project
   const file = basename(project.file)
+
   for (const [flag, key] of KEYS) {
     if (flags[flag] === undefined) continue
     const typed = flag.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)
@@ -39,6 +40,7 @@ export function chooseMachines(
       `the settings come from ${file}: leave out --${typed}, and set "${key}" there`,
     )
   }
+
   if (flags.invitation !== undefined)
     throw new UsageError(`the copies of an image are no machines of ${file}: add --app FOLDER`)
   if (flags.prune && (flags.local || flags.remove))
@@ -49,6 +51,7 @@ export function chooseMachines(
     if (flags[flag] && words.length === 0)
       throw new UsageError(`--${flag} needs named machines: lyre install MACHINE --${flag}`)
   }
+
   if (machines.length === 0) throw new UsageError(`${file} has no machine: add one to "machines"`)
   if (words.length === 0) return machines
 
@@ -60,6 +63,7 @@ export function chooseMachines(
     const names = machines.map(({ name }) => name).join(', ')
     throw new UsageError(`${file} has no machine ${sanitize(word)}. It has ${names}${advice}`)
   })
+
   return [...new Set(chosen)]
 }
 

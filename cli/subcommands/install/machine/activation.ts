@@ -87,6 +87,7 @@ async function switchOnTrial(
 ): Promise<void> {
   const backup = await backUpUnits(site)
   let failure: Error | undefined
+
   const trial = async (): Promise<void> => {
     await saveUndoRecord(site, { generation, backup })
     try {
@@ -101,6 +102,7 @@ async function switchOnTrial(
       await restoreUnits(site, backup)
       failure = error as Error
     }
+
     await removeUndoRecord(site)
     if (failure !== undefined) throw failure
   }

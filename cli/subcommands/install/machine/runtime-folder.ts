@@ -65,6 +65,7 @@ export async function writeGeneration(
     await mkdir(dirname(`${folder}/${name}`), { recursive: true })
     await writeFile(`${folder}/${name}`, content, { mode })
   }
+
   const isDevice = isInvited || publicKeysOf(machine).device !== undefined
   const variables: Variable[] = [
     ['LYRE_AWAIT_INTERFACE', '1'],
@@ -76,6 +77,7 @@ export async function writeGeneration(
   const shared = variablesOf(machine, app, settings).filter(([name]) =>
     SHARED_VARIABLES.includes(name),
   )
+
   for (const [name, from] of ownFiles(lyre)) await put(`lyre/${name}`, await readFile(from))
   await put(`units/${updatesUnitOf(app)}`, '')
   // Only root may read the files with variables, because those may contain passwords.
@@ -83,12 +85,14 @@ export async function writeGeneration(
     const text = variablesFile(ownVariablesOf(program, settings))
     await put(`units/${unitOf(app, program)}`, text, 0o600)
   }
+
   await put('settings.json', `${JSON.stringify(settings, undefined, 2)}\n`, 0o600)
   await put('variables', variablesFile(variables), 0o600)
   await put('data.sh', selectBuildsScript(app) + dataScript(app))
   await put('lyre.sh', commandScript(app, shared), 0o755)
   // Always write this script, because the unit of an invited machine refers to it until a later installation replaces that unit.
   await put('join.sh', joinScript(app))
+
   if (needsCopyOfNode(machine)) {
     await copyFile(node, `${folder}/node`)
     await chmod(`${folder}/node`, 0o755)

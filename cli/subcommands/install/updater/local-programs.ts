@@ -15,6 +15,7 @@ export function localProgramsOf(
   const unitNamed = (name: string): string =>
     unitOf(app, settings.programs.find((one) => one.name === name) ?? { name })
   const secrets = secretsOf(settings)
+
   return {
     app,
     names: settings.programs.map(({ name }) => name),

@@ -38,10 +38,12 @@ export async function build(
   const { folder } = project
   const built = await buildOnce(esbuild, request, project, { waiting: [], whole: [] })
   const { text, inputs, imported, main, own } = built
+
   const ownModules = own.filter(
     (path) => inputs[path]?.format === 'esm' && !imported.replacedFiles.has(join(folder, path)),
   )
   await checkImportedNames(esbuild, folder, ownModules, imported.modules, imported.replacedImports)
+
   const config = findMetadataRequest(
     text,
     own.map((path) => join(folder, path)),
@@ -51,10 +53,12 @@ export async function build(
       `${config} sets emitDecoratorMetadata, which esbuild cannot follow. Compile the program with tsc, and give program() the JavaScript file`,
     )
   }
+
   const unused = request.replaced.find((key) => !imported.replacements.has(key))
   if (unused !== undefined && !LOADS_LATE.test(text)) {
     throw new UsageError(`\`modules\` replaces ${unused}, but the program does not import it`)
   }
+
   const waiting = await findWaiting(esbuild, folder, inputs, ownModules, main)
   const whole = coveredModules(inputs, ownModules, main).map((path) => join(folder, path))
   if (waiting.length + whole.length === 0) return built
@@ -74,6 +78,7 @@ async function buildOnce(
     replacedImports: new Map(),
     requiredJson: new Set(),
   }
+
   const { outputFiles, metafile } = await esbuild.build({
     entryPoints: [ENTRY],
     absWorkingDir: project.folder,
@@ -96,6 +101,7 @@ async function buildOnce(
     sourcesContent: false,
     logLevel: 'silent',
   })
+
   const textOf = (ending: string) => outputFiles.find(({ path }) => path.endsWith(ending))?.text
   const files = Object.keys(metafile.inputs).filter(
     (path) => !/^\w{2,}:/.test(path) && !path.endsWith(ORIGINAL),

@@ -125,8 +125,10 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   const refuse = (error: unknown): never => {
     throw explain(error, request.file, folder)
   }
+
   const built = await buildOrReuse(esbuild, request, project).catch(refuse)
   const { text, map, inputs, imported, main, files, own } = built
+
   // Strict mode also applies to nested code, so the bundle can be strict only if all its files are.
   const isStrict = files.every(
     (path) => inputs[path]?.format === 'esm' || path.endsWith('.json') || hasUseStrict(text, path),
@@ -138,6 +140,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   const body = askForModuleObjects(awaitImportsTogether(watched, files, main), '__lyreModule')
     .replace(FINDS_GLOBAL, (found) => '__lyreGlobal'.padEnd(found.length))
     .replace(HIDES_IMPORT, (found) => `${LOADER}.refuseImport`.padEnd(found.length))
+
   const globals = [...new Set([...OWN_GLOBALS, ...builtInGlobalsIn(text)])].filter(
     (name) => name !== 'require',
   )
@@ -150,6 +153,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
     const whole = `run(${functionOf(body, globals, false)})`
     for (const name of await findUndeclared(esbuild, whole).catch(refuse)) share(name)
   }
+
   const createModuleObjects = prepareModuleObjects(inputs, main, project)
   return {
     project,
@@ -167,6 +171,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
         (loader.module('node:module') as typeof import('node:module')).createRequire(file),
       )
       Object.assign(require as object, { main })
+
       const expose: Loader['expose'] = (read) => loader.expose(withEarlyReads(read))
       const [accessors, run] = compiled(createLateScope(late))(
         { ...loader, expose, noteCall: createNoteCall(mockLines) },

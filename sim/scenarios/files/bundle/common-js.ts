@@ -38,6 +38,7 @@ export function prepareModuleObjects(
       else imported.add(path)
     }
   }
+
   const isVirtual = (path: string) => path.startsWith(`${VIRTUAL}:`)
   const isModule = (path: string) => inputs[path]?.format === 'esm'
 
@@ -49,6 +50,7 @@ export function prepareModuleObjects(
       if (from !== undefined) return made.get(from) ?? describe(from, undefined)
       return imported.has(path) ? undefined : (made.get(main) ?? describe(main, null))
     }
+
     const describe = (path: string, parent: object | null | undefined) => {
       const filename = isVirtual(path) ? path : project.simulatedPathOf(join(project.folder, path))
       const folder = posix.dirname(filename)
@@ -57,11 +59,13 @@ export function prepareModuleObjects(
       const paths = [...new Set([posix.join(folder, 'node_modules'), '/node_modules'])]
       return { id, path: folder, exports: {}, filename, children: [], paths, parent, require }
     }
+
     const make = (path: string) => {
       const module = describe(path, parentOf(path))
       made.set(path, module)
       return module
     }
+
     const first = isModule(main) ? undefined : make(main)
     return { main: first, create: (path) => (path === main && first) || make(path) }
   }

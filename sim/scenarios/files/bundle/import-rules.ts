@@ -68,6 +68,7 @@ export async function checkImportedNames(
   replaced: ReadonlyMap<string, string>,
 ): Promise<void> {
   if (files.length === 0) return
+
   const namesOf = async (args: Esbuild.OnResolveArgs) => {
     const { type } = args.with ?? {}
     if (type === 'json') return ['default']
@@ -77,6 +78,7 @@ export async function checkImportedNames(
     const names = modules.has(name) ? await exportsOf(name) : undefined
     return names && ['default', ...names]
   }
+
   const setup = (build: Esbuild.PluginBuild) => {
     build.onResolve({ filter: /./ }, async (args) => {
       const { path, kind } = args
@@ -87,11 +89,13 @@ export async function checkImportedNames(
       const suffix = `?${names.join()}`
       return { path: nameOf(path), suffix, namespace: 'names', pluginData: names }
     })
+
     build.onLoad({ filter: /./, namespace: 'names' }, ({ pluginData }) => {
       const names = [...new Set<string>(pluginData)]
       return { contents: `let a; export { ${names.map((name) => `a as ${quote(name)}`).join()} }` }
     })
   }
+
   await esbuild.build({
     entryPoints: files.map((file, index) => ({ in: resolve(folder, file), out: `${index}` })),
     absWorkingDir: folder,

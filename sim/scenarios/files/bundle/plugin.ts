@@ -67,6 +67,7 @@ export function programPlugin(
   const virtual = new VirtualModules(file, special, imported.replacements)
   const mocks = new Map(app?.mocks.map(([original, mock]) => [nameOf(original), mock]))
   const context = { file, project, imported, virtual, keys, mocks }
+
   return {
     name: 'lyre',
     setup(build) {
@@ -78,6 +79,7 @@ export function programPlugin(
         contents: virtual.texts.get(path) as string,
         resolveDir: project.folder,
       }))
+
       // Replace files here too, because esbuild skips onResolve() for the files that match an import() with a pattern.
       build.onLoad({ filter: /./, namespace: 'file' }, ({ path, suffix }) => {
         const key = keys.get(path)
@@ -85,6 +87,7 @@ export function programPlugin(
           imported.replacedFiles.add(path)
           return { contents: virtual.importOf(key), loader: 'js' }
         }
+
         const mock = suffix === ORIGINAL ? undefined : mocks.get(path)
         if (mock !== undefined) {
           imported.replacedFiles.add(path)
@@ -92,6 +95,7 @@ export function programPlugin(
           const contents = `export * from ${from}; import * as all from ${from}; export default all.default`
           return { contents, loader: 'js' }
         }
+
         const json = diskPathOf(project, path)
         if (json !== undefined) return { contents: importOfJson(json), loader: 'js' }
         return withSimulatedPaths(build.esbuild, path, project, file)
@@ -109,11 +113,13 @@ async function resolve(
   const { project, imported, virtual, keys, mocks } = context
   if (args.pluginData === ASKED) return undefined
   if (virtual.texts.has(path)) return { path, namespace: VIRTUAL }
+
   const isImport = kind !== 'require-call'
   const replacing = (key: string) =>
     isImport
       ? virtual.add('import', key, virtual.importOf(key))
       : virtual.fromLoader('replacement', key)
+
   const name = path === '../../index.mjs' && ADAPTER_FILE.test(importer) ? 'lyre' : nameOf(path)
   const key = isPath(name) ? undefined : keys.get(name)
   if (key !== undefined) return replacing(key)
@@ -123,24 +129,29 @@ async function resolve(
     imported.modules.add(name)
     return virtual.fromLoader('module', name)
   }
+
   const found = await findFile(build, args)
   if (found === undefined) return resolveAbsent(args, context)
   const error = isPlainImport(args, context) ? errorOfImport(args, found) : undefined
   if (error !== undefined) return virtual.failing(path, error)
+
   const fileKey = keys.get(found)
   if (fileKey !== undefined) {
     imported.replacedImports.set(importKey(args), found)
     return replacing(fileKey)
   }
+
   const fileMock = mocks.get(found)
   if (fileMock === importer) return { path: found, suffix: ORIGINAL }
   if (fileMock !== undefined) return { path: fileMock }
+
   const json = isImport ? undefined : diskPathOf(project, found)
   if (json !== undefined) {
     imported.requiredJson.add(json)
     // Mark the file as external, so that each require() of it goes to the simulated process and respects `require.cache`.
     return { path: json, external: true }
   }
+
   return found.endsWith('.node') ? virtual.fromLoader('addon', basename(found)) : undefined
 }
 

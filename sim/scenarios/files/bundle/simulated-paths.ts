@@ -29,12 +29,14 @@ export async function withSimulatedPaths(
   const readsOwnPath = READS_OWN_PATH.test(text)
   const asksRequire = /\brequire\b/.test(text) && !text.includes('createRequire')
   if (!readsOwnPath && !asksRequire) return undefined
+
   const filename = project.simulatedPathOf(real)
   // Of TypeScript files, only `.mts` counts as an ES module. The others may be compiled to CommonJS, or run by tsx.
   const isModule = isTypeScript(real)
     ? extname(real) === '.mts'
     : await isEsModule(esbuild, real, text, isOfPackage(filename))
   if (!readsOwnPath && !isModule) return undefined
+
   const isMain = real === main
   const meta = { url: urlOf(filename), filename, dirname: posix.dirname(filename), main: isMain }
   const lacksRequire = isModule && asksRequire
@@ -46,6 +48,7 @@ export async function withSimulatedPaths(
   ]
   const contents = text.replace(OWN_REQUIRE, '_equire')
   const loader = isTypeScript(real) ? 'ts' : 'js'
+
   // Unlike transform(), build() reads tsconfig.json.
   const { outputFiles } = await esbuild.build({
     entryPoints: [real],

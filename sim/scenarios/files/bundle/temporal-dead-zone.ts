@@ -23,6 +23,7 @@ export interface Declarations {
 export function restoreDeclarations(code: string, map: SourceMap, folder: string): Declarations {
   const sources = new Map<string, string[]>()
   const late: string[] = []
+
   const sourceAt = (line: number, column: number) => {
     const entry: Partial<SourceMapping> = map.findEntry(line, column)
     const { originalSource: path = '', originalLine = 0, originalColumn } = entry
@@ -33,6 +34,7 @@ export function restoreDeclarations(code: string, map: SourceMap, folder: string
     const text = sources.get(path)?.[originalLine] ?? ''
     return { path, before: text.slice(0, originalColumn), after: text.slice(originalColumn) }
   }
+
   const restore = (text: string, line: number) => {
     if (text.startsWith('var ')) {
       return DECLARES.test(sourceAt(line, 0).after) ? `let${text.slice(3)}` : text
@@ -44,6 +46,7 @@ export function restoreDeclarations(code: string, map: SourceMap, folder: string
     if (isDeclared && !path.includes('node_modules/')) late.push(name)
     return text
   }
+
   return { code: code.split('\n').map(restore).join('\n'), late }
 }
 

@@ -56,6 +56,7 @@ export function awaitImportsTogether(code: string, files: readonly string[], mai
   const lines = code.split('\n')
   const isImport = (line = '') =>
     functions.has(CALL.exec(line)?.[3] as string) || OTHER_IMPORT.test(line)
+
   const waitAfter = (at: number, calls: readonly string[]) => {
     let last = at
     while (isImport(lines[last + 1])) last++
@@ -64,10 +65,12 @@ export function awaitImportsTogether(code: string, files: readonly string[], mai
     // Await only if an import returned a promise. A cyclic import returns nothing, and must not delay the importing module.
     lines[last] = `${kept} if (${all}.some((one) => one)) await Promise.all(${all});`
   }
+
   const ofMain: string[] = []
   let ofFunction: string[] = []
   let mainAt = 0
   const headings = new Set(files.map((path) => `// ${path}`))
+
   for (const [at, line] of lines.entries()) {
     if (headings.has(line)) mainAt = line === `// ${main}` ? at : lines.length - 1
     const [, indent, awaits, name = ''] = CALL.exec(line) ?? []
@@ -81,6 +84,7 @@ export function awaitImportsTogether(code: string, files: readonly string[], mai
       ofFunction = []
     }
   }
+
   if (ofMain.length > 0) waitAfter(mainAt, ofMain)
   return lines.join('\n')
 }

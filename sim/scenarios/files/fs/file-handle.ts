@@ -39,6 +39,7 @@ export function createHandle(
 ): object {
   const pending = new Set<unknown>()
   let closed: Promise<unknown> | undefined
+
   const start = (name: string, args: readonly unknown[]) => promised[name]?.(fd, ...args)
   const use = async (name: string, args: readonly unknown[]) => {
     if (closed !== undefined) throw Object.assign(new Error('file closed'), { code: 'EBADF' })
@@ -50,15 +51,18 @@ export function createHandle(
       pending.delete(work)
     }
   }
+
   const close = async () => {
     closed ??= Promise.allSettled(pending).then(() => start('close', []))
     await closed
   }
+
   const streamOptions = (options: object | undefined) => {
     const end = (_: number, done: (error?: unknown) => void) =>
       void close().then(() => done(), done)
     return { ...options, fd, fs: { ...module, writev: undefined, close: end } } as object
   }
+
   const writer = (name: string, key: string) => {
     const write = async (args: unknown[]) => ({
       bytesWritten: await use(name, args),
@@ -68,6 +72,7 @@ export function createHandle(
       noteWork(write(args), method, () => `${name}(${path})`)
     return method
   }
+
   const createReadStream = (options?: object) => module.createReadStream('', streamOptions(options))
   return {
     get fd() {

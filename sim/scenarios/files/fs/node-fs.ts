@@ -33,8 +33,10 @@ export function createNodeFs(machine: Machine, files: FileSystem): NodeFs {
     ...wholeFileFunctions(descriptors),
     ...nameFunctions(machine),
   }
+
   const fs = refusingMembers(machine, 'node:fs', realFs, (key) => !HARMLESS.test(key)) as Functions
   const promises = refusingMembers(machine, 'node:fs/promises', realFs.promises, () => true)
+
   /** Includes the functions that take a descriptor, which node:fs/promises offers only as methods of a FileHandle. */
   const promised: Record<string, (...args: unknown[]) => Promise<unknown>> = {}
   for (const [name, steps] of Object.entries(functions) as [string, Stepper][]) {
@@ -46,6 +48,7 @@ export function createNodeFs(machine: Machine, files: FileSystem): NodeFs {
       if (/^(write|append)File$/.test(name) && isChunked(args[1])) args[1] = await buffer(args[1])
       return await start(...args)
     }
+
     if (name in promises) promises[name] = noted(name, promised[name])
     fs[name] = withCallback(machine, name, start)
     fs[`${name}Sync`] = function blocking(...args) {
@@ -58,10 +61,12 @@ export function createNodeFs(machine: Machine, files: FileSystem): NodeFs {
       }
     }
   }
+
   const { constants, Stats, Dirent } = realFs
   const module = Object.assign(fs, { constants, Stats, Dirent, promises }) as unknown as NodeFs
   Object.assign(fs, existenceOf(machine, module), streamsOf(module))
   for (const key of ['realpath', 'realpathSync']) Object.assign(fs[key] ?? {}, { native: fs[key] })
+
   Object.assign(promises, {
     constants,
     open: async (...args: unknown[]) =>

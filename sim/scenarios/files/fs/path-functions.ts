@@ -20,9 +20,11 @@ export function nameFunctions(machine: Machine) {
       const stats = yield* unless(mayLack ? MISSING : [], call(name, pathOf(path)))
       return stats && statsOf(stats, options)
     }
+
   const timeSetter =
     (name: 'utimes' | 'lutimes') => (path: unknown, atime: unknown, mtime: unknown) =>
       call(name, pathOf(path), secondsOf(atime), secondsOf(mtime))
+
   return {
     access,
     opendir,

@@ -22,6 +22,7 @@ export class ProcessFiles {
       machine.checkAlive()
       project.check(machine, raw, name, args)
     }
+
     this.raw = raw
     this.system = {
       ...raw,

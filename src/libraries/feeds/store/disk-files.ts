@@ -92,11 +92,13 @@ export class DiskFiles implements Files {
   async append(name: string, offset: number, bytes: Uint8Array): Promise<void> {
     // Remove files whose first write failed, or the next opening would find needless logs.
     for (const [other, at] of this.#spoiled) if (at === 0 && offset === 0) await this.remove(other)
+
     const known = this.#open.get(name)
     const file = known ?? (await this.#openSegment(name))
     this.#open.delete(name)
     this.#open.set(name, file)
     const isUnlinked = known && this.#isUnlinked(name, known)
+
     try {
       await this.#writeEnd(name, file, offset, bytes)
       await file.datasync()
@@ -109,10 +111,12 @@ export class DiskFiles implements Files {
       await this.#closeFile(name)
       throw error
     }
+
     this.#spoiled.delete(name)
     this.#named.add(name)
     this.#latest = { name, offset, bytes }
     if (!(await isUnlinked)) return
+
     // The file was deleted or replaced by a copy, so append again, and fsync the directory entries anew.
     this.#isFolderSynced = false
     this.#named.clear()

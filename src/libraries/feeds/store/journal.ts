@@ -87,6 +87,7 @@ export class FileJournal implements Journal {
     const { files, onProblem } = this.#context
     const names = await files.list()
     const pair = [journalFileOf(this.#name, 0), journalFileOf(this.#name, 1)] as const
+
     const [torn, blank]: [string[], string[]] = [[], []]
     let latest: ReturnType<typeof decodeState>
     for (const file of pair) {
@@ -100,9 +101,11 @@ export class FileJournal implements Journal {
       if (found === undefined) torn.push(file)
       else if (found.count > (latest?.count ?? -1)) latest = found
     }
+
     this.#hasWitness = names.includes(witnessFileOf(this.#name))
     // The second file and the witness are created only after a state is synced (storage.md 6.2).
     this.isLost = latest === undefined && (this.#hasWitness || names.includes(pair[1]))
+
     const damaged = this.isLost || (latest?.count ?? 0) > 0 ? [...torn, ...blank] : torn
     this.damagedCount = damaged.length
     for (const file of damaged) {
@@ -110,6 +113,7 @@ export class FileJournal implements Journal {
       const text = `${files.pathOf(file)} is ${fault}; the feed goes on with an earlier state, so entries may repeat`
       onProblem({ kind: 'damage', text })
     }
+
     this.#count ??= (latest?.count ?? -1) + 1
     return latest?.state
   }

@@ -56,9 +56,11 @@ export class LogSet {
     const { feed, limits, segmentBytes, syncMs, drawName, now, onChange } = this.#context
     const { bytesMax } = limits
     const [batch] = batches as [Batch]
+
     const isContinued = ({ isOwn, origin, tip }: Log) =>
       isOwn === source.isOwn && origin === source.origin && tip && isNext(batch, tip)
     const known = this.#logs.find(isContinued)
+
     const bytes = batches.reduce((sum, each) => sum + bytesOfBatch(each), 0)
     await this.trim(bytesMax - Math.min(bytes, segmentBytes()), known)
     const isFull = (): boolean =>
@@ -70,6 +72,7 @@ export class LogSet {
         `the feed ${feed} is full of unread entries: start its readers, forget those that will not return, or raise bytesMax (--max)`,
       )
     }
+
     const empty = { since: batch.first, epochRanges: [], damaged: [], segments: [] }
     const log =
       known ?? new Log(this.#context, { ...source, ...empty, id: drawName(), stamp: now() })
@@ -77,6 +80,7 @@ export class LogSet {
     const mayWait = syncMs > 0 && waiting <= UNSYNCED_BYTES_MAX
     await this.#retryOnFullDisk(log, bytes, () => log.add(source.writer, batches, mayWait))
     if (known === undefined) this.#logs = [...this.#logs, log]
+
     // Ignore a failed trim, because the batches are already stored. The next call reports the failure.
     await this.trim(bytesMax, log).catch(() => {})
     onChange()

@@ -259,6 +259,7 @@ export class Log implements Usage {
       if (last?.size) await this.#context.files.unpad(this.fileOf(last.first), last.size)
       this.#isRolling = true
     }
+
     const segment = isNew ? { first: this.#next, size: 0 } : (this.segments.at(-1) as Segment)
     const file = this.fileOf(segment.first)
     const allBodies = segment.size === 0 ? [this.#header(), ...bodies] : bodies
@@ -267,6 +268,7 @@ export class Log implements Usage {
       writeRecord(records, file, segment.size + records.size, body)
     }
     const bytes = records.finish()
+
     if (mayWait && this.#isWritable && !isNew) this.#unsynced.bytes(bytes)
     else {
       const { octets, size } = this.#unsynced
@@ -278,6 +280,7 @@ export class Log implements Usage {
       // Allocate a new buffer, because reads may still hold views of the old one.
       if (size > 0) this.#unsynced = new Writer()
     }
+
     if (isNew) this.segments.push(segment)
     this.#count(segment.size, segment.size + bytes.length)
     segment.size += bytes.length

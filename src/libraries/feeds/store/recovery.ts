@@ -29,6 +29,7 @@ export async function recoverLogs(context: LogContext): Promise<LogState[]> {
       `a later version of Lyre wrote ${files.pathOf(later)}: update Lyre, or use another state folder`,
     )
   }
+
   const found = new Map<string, Identity & { readonly segments: Segment[] }>()
   await forEachAtOnce(names, async (file) => {
     const name = parseSegmentFile(file)
@@ -40,6 +41,7 @@ export async function recoverLogs(context: LogContext): Promise<LogState[]> {
     log.segments.push(segment)
     segment.size = await files.sizeOf(file)
   })
+
   const logs: LogState[] = []
   for (const { segments, ...identity } of found.values()) {
     const log = await recoverLog(context, identity, segments)
@@ -88,6 +90,7 @@ async function replay(
     segments.length > 1
       ? (await replay(context, identity, segments.slice(0, -1), segment.first)).known
       : undefined
+
   const damaged: Range[] = []
   let known: Knowledge | undefined
   let [next, end] = [segment.first, 0]
@@ -104,6 +107,7 @@ async function replay(
       known ??= content
       continue
     }
+
     // If this segment's header is lost, recover the epoch ranges from the earlier segments.
     known ??= await recall()
     const { origin, writer, stamp, batch } = content
@@ -111,6 +115,7 @@ async function replay(
     const tip = epochRanges.at(-1)
     if (batch.first >= limit) break
     if (batch.first < next || (tip !== undefined && !isAfter(batch, tip))) continue
+
     if (batch.first > next) damaged.push({ first: next, last: batch.first - 1 })
     next = batch.first + batch.entries.length
     segment.newest = { age: batch.age, stamp }
@@ -124,5 +129,6 @@ async function replay(
       epochRanges: epochRangesAfter(batch, tip).reduce(extendEpochRanges, epochRanges),
     }
   }
+
   return { known: known ?? (await recall()), damaged, end, paddingBytes: bytes.length - size }
 }

@@ -56,6 +56,7 @@ export async function readBatches(
   if (rangeAt(log.summary.ranges, from) === undefined) return []
   const segment = log.segments.findLast(({ first }) => first <= from) as Segment
   let end = log.endOf(segment)
+
   const batches: Batch[] = []
   const seekPoint = log.seekPointBefore(segment, from)
   let [next, holeFirst, left] = [from, seekPoint.first, bytesMax]
@@ -72,6 +73,7 @@ export async function readBatches(
         end = first
         break search
       }
+
       const rest = batchFrom(content.batch, next)
       const count = countFitting(rest.entries, 0, left - BATCH_OVERHEAD_BYTES)
       const taken = { ...rest, entries: rest.entries.slice(0, count) }
@@ -81,11 +83,13 @@ export async function readBatches(
         batches.push({ ...taken, age, writer: content.writer })
         next += count
       }
+
       if (left > 0 && count === rest.entries.length) continue
       log.remember({ segment, first, offset })
       return batches
     }
   }
+
   // Report damage only if the segment is still listed, because retention may have deleted it during the read.
   if (batches.length === 0 && log.segments.includes(segment)) {
     log.lose(segment, { first: holeFirst, last: end - 1 })

@@ -67,6 +67,7 @@ class FileStore implements Store {
     this.#name = name
     this.#writer = () => lyre.name
     this.#clock = lyre.clock
+
     this.#syncTimer = new ResettableTimer(
       lyre.clock,
       () => void this.#attempt('save', () => this.#sync()),
@@ -75,12 +76,14 @@ class FileStore implements Store {
       void this.#saveClock(EXPIRY_MS_MAX)
       void this.#expire()
     })
+
     const files = options.memory
       ? createMemoryFiles()
       : new DiskFiles(lyre, name, () => this.#limits.handleLoss())
     // Limits and Tips handle damage to these journals themselves, and a failure to save them must not fail a sync.
     const quiet = { files, checkOpen() {}, syncLater() {}, onProblem() {} }
     this.#limits = new Limits(new FileJournal('settings', quiet))
+
     this.#context = {
       ...options,
       feed: name,

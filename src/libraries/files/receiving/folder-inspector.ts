@@ -160,6 +160,7 @@ export class FolderInspector {
       const portable = target.replaceAll(this.#store.disk.path.sep, '/')
       return states.find(({ content }) => content === portable)
     }
+
     const fitting = states.filter(({ bytes }) => bytes === entry.bytes)
     if (fitting.length === 0) return undefined
     try {
@@ -167,6 +168,7 @@ export class FolderInspector {
       return fitting.find(({ content }) => content === found)
     } catch (error) {
       if (codeOf(error) !== 'EACCES') throw error
+
       // The file is unreadable, so compare its size and date instead. Versions with the same date cannot be told apart.
       const written = this.record
         .statesOf(name, 'file')

@@ -33,6 +33,7 @@ export class Folders {
     const { record } = inspector
     const wanted = new Map(offered.map((state) => [state.name, state]))
     const former = record.names().filter((name) => record.statesOf(name, 'folder').length > 0)
+
     const temporary: EntryState[] = []
     this.#folders = []
     for (const name of new Set([...wanted.keys(), ...former])) {
@@ -40,6 +41,7 @@ export class Folders {
       const entry = await inspector.stat(name).catch(() => undefined)
       const userMode = await userModeOf(this.#context, state, entry)
       const offeredMode = wanted.get(name)?.mode ?? record.modeOf(name, 'folder')
+
       // A folder that the user created before our first fetch keeps its permissions.
       const isForeign =
         entry?.kind === 'folder' &&
@@ -48,11 +50,13 @@ export class Folders {
         !record.hasModeOf(name, 'folder')
       const mode = isForeign ? undefined : (userMode ?? offeredMode)
       this.#folders.push({ name, wanted: wanted.get(name), mode })
+
       if (mode === undefined) continue
       if (entry?.kind !== 'folder') temporary.push({ ...state, mode: OWNER })
       if ((mode & OWNER) === OWNER) continue
       temporary.push({ ...state, mode: mode | OWNER, ...(userMode !== undefined && { userMode }) })
     }
+
     for (const state of temporary) record.expect(state)
   }
 

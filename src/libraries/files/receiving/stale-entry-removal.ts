@@ -22,6 +22,7 @@ export async function removeFormer(
   const spared = new Set(leftOut.map(({ name }) => name))
   const former = record.names().filter((name) => !offered.has(name) && !isWithin(name, spared))
   const folded = new Set(former.length > 0 ? [...offered].map(foldedName) : [])
+
   const folders: string[] = []
   const gone: string[] = []
   if (!mayRemove) {
@@ -30,6 +31,7 @@ export async function removeFormer(
     })
     return gone
   }
+
   await forEachAtOnce(former, (name) =>
     failures.attempt(name, async () => {
       const entry = await inspector.stat(name)
@@ -41,6 +43,7 @@ export async function removeFormer(
       gone.push(name)
     }),
   )
+
   for (const name of folders.sort().reverse()) {
     await failures.attempt(name, async () => {
       try {
@@ -51,5 +54,6 @@ export async function removeFormer(
       }
     })
   }
+
   return gone
 }

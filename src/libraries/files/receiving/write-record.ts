@@ -226,12 +226,14 @@ export class WriteRecord {
   async save(): Promise<void> {
     const store = this.#store
     if (!this.#isChanged) return
+
     const tempPath = `${this.#path}.new`
     await store.disk.mkdir(this.#folder, { recursive: true })
     if (this.#memory !== undefined) {
       this.#memory.set(this.#path, [...this.#texts()].join(''))
       return
     }
+
     try {
       // Only the owner may read the record, because it has the names and hashes of private files.
       await closeAfter(
@@ -247,6 +249,7 @@ export class WriteRecord {
       // Ignore a missing temporary file, because another program that fetches the same offer may have renamed it.
       if (!isMissing(error)) throw error
     }
+
     await store.syncFolder(this.#folder)
     this.#isChanged = false
   }

@@ -146,17 +146,20 @@ export class LinkedSite {
     const isWanted = this.#status.isOnline && this.#roster.isOnline(node) && !isLocal
     const info = isWanted ? this.#roster.infoOf(node) : undefined
     if (isLocal) this.#shared.proxies.takeShouts(this.#nameOf(node))
+
     const remote = this.#present.get(node)
     // If the node is offline, delete its `keepMs` values: its own site publishes `offline` only after dropping them (mqtt.md 2.6).
     if (!this.#roster.isOnline(node)) remote?.proxy.takeBackKept()
     if (remote && (remote.origin.uuid !== info?.uuid || remote.proxy.isLeaving))
       this.#remove(remote)
+
     if (info === undefined || isCertain) {
       this.#doubtful.get(node)?.()
       this.#doubtful.delete(node)
     }
     if (info === undefined) this.#handleUnwanted(node)
     if (info === undefined || this.#doubtful.has(node)) return
+
     if (this.#present.has(node)) this.#present.get(node)?.update(info)
     else if (hasNeighbours && !isCertain) this.#doubt(node)
     else {

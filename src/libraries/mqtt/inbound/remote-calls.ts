@@ -36,6 +36,7 @@ export class RemoteCalls {
     const address = { responseTopic: this.#responseTopic, correlationData: utf8(id) }
     const { payload, properties } = encodeArguments(args)
     const call = { payload, properties: { ...properties, ...address } }
+
     // Publish before awaiting the size probe, so that a later call cannot overtake this one.
     const isSent =
       payload.length <= session.payloadBytesMax(topic, call) && session.publish(topic, call)
@@ -47,6 +48,7 @@ export class RemoteCalls {
         'the broker is not connected or too slow, so the call has not run',
       )
     }
+
     const body = await new Promise<Body | undefined>((resolve) => {
       this.#open.set(id, resolve)
       onAbort(signal, () => resolve(undefined))
@@ -54,6 +56,7 @@ export class RemoteCalls {
     })
     this.#open.delete(id)
     if (body !== undefined) return resultOf(body)
+
     session.publish(topic, { payload: NO_BYTES, properties: address })
     throw signal.reason
   }

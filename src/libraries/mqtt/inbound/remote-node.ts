@@ -79,6 +79,7 @@ export class RemoteNode {
   #serve(service: string, names: readonly string[]): void {
     const { site, node } = this.origin
     const { lyre } = this.proxy
+
     const handlerOf = (method: string) => {
       return (...args: unknown[]) => {
         if (!this.origin.canAnswer()) {
@@ -89,6 +90,7 @@ export class RemoteNode {
         return this.#calls.call(topic, args, callContext().signal)
       }
     }
+
     const handlers = Object.fromEntries(names.map((method) => [method, handlerOf(method)]))
     try {
       const definition = defineService<typeof handlers>(`${site}/${service}`)

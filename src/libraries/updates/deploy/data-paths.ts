@@ -26,12 +26,14 @@ export function dataOf(
     data.set(name, path)
     notData.delete(name)
   }
+
   for (const [name, path] of byName(snapshot?.notData)) {
     if (![data, notData, claimed].some((paths) => paths.has(name))) {
       throw new UsageError(`${path} is no data path: leave it out of notData (--not-data)`)
     }
     notData.set(name, data.get(name) ?? path)
   }
+
   for (const { machine, paths } of history.claims) {
     const open = [...byName(paths)].filter(([name]) => !data.has(name) && !notData.has(name))
     if (open.length === 0 || snapshot === undefined) continue
@@ -41,6 +43,7 @@ export function dataOf(
     else if (unconfirmed.length > 0) throw new UsageError(warning)
     else for (const [name, path] of open) data.set(name, path)
   }
+
   for (const name of notData.keys()) data.delete(name)
   const lists = { data: [...data.values()].sort(), notData: [...notData.values()].sort() }
   const [top] = lists.data.find((path) => !path.startsWith(`${snapshot?.name}/`))?.split('/') ?? []
@@ -49,6 +52,7 @@ export function dataOf(
       `the machines have the data of ${history.name} in the folder ${top}, and ${snapshot.name} would begin without it: deploy a link that is called ${top}`,
     )
   }
+
   if (Object.values(lists).every(isData)) return lists
   throw new UsageError(
     `a release has at most ${DATA_MAX.paths} data paths ("data" in a project file, otherwise --data), with ${DATA_MAX.length} characters together: name their folders`,

@@ -39,12 +39,14 @@ export class DeployHistory {
       rivalsOf(hub, key, true).flatMap((value) => (value.name === name ? { key, value } : [])),
     )
     const enforced = hub.signatures.keyOf(group, name)
+
     this.name = name
     this.#hub = hub
     this.#offered = offered.map(({ value }) => value)
     this.machines = hub.machines
       .list()
       .filter((one) => one.group === group && one.value.name === name)
+
     this.#trusted = enforced === undefined ? this.machines : []
     const isTrusted = ({ peer }: MachineRecord): boolean =>
       enforced === undefined || expect.some((one) => isCalled(peer, one, true))
@@ -53,6 +55,7 @@ export class DeployHistory {
     this.claims = this.machines.flatMap((one) =>
       isTrusted(one) ? [] : { machine: one.peer.name, paths: one.value.data ?? [] },
     )
+
     // Vote for a key. Machines with an earlier Lyre only offer and cannot change their series, so they get a full vote and others half.
     const votes = new Map<string, number>()
     for (const { key } of offered) votes.set(key, (votes.get(key) ?? 0) + 1)

@@ -39,15 +39,18 @@ export async function runDeploy(
   const { group, folder, probationMs = PROBATION_MS } = order
   const hub = filesOf(lyre)
   hub.join(group)
+
   const scope = Scope.overRestarts(lyre, order.signal)
   scope.on(lyre, 'stop', () => scope.end(new TimeoutError('this node stopped during the deploy')))
   scope.own(lyre.want(FLEET_SUBSCRIPTION))
+
   return await scope.run(async () => {
     const { signal } = scope
     const sources = new Sources(store)
     await scope.started('deploy() needs a node that runs')
     await awaitAnswers(lyre, group, signal)
     signal.throwIfAborted()
+
     let early: FolderSnapshot | undefined
     if (lyre.peersInGroup(group).length === 0) {
       // Read the folder before the long wait, in which the user may change it.
@@ -62,6 +65,7 @@ export async function runDeploy(
       DeployHistory.onlyNameIn(hub, group)
     const refusal = hub.signatures.ownRefusal('update', name)
     if (refusal !== undefined) throw new UsageError(`${name} cannot be deployed: ${refusal}`)
+
     const snapshot =
       folder === undefined
         ? undefined
@@ -91,6 +95,7 @@ export async function runDeploy(
       release,
       turn: [],
     }
+
     const content = {
       key: history.keys[0] ?? offerKey(usualSeries(lyre, store.hash, name), group),
       group,
@@ -99,6 +104,7 @@ export async function runDeploy(
       manifest: snapshot?.manifest ?? new Uint8Array(),
       release: store.release,
     }
+
     // Warnings are emitted in a later turn, and have to come before the rollout.
     await new Promise<void>((resolve) => lyre.clock.defer(resolve))
     signal.throwIfAborted()

@@ -78,6 +78,7 @@ export class Deployment {
     this.#hub = hub
     this.#options = options
     this.#group = group
+
     const { isEnforced } = hub.signatures
     const { expect = [], batch = BATCH } = options
     const isExpected = (peer: Peer): boolean => expect.some((one) => this.#isCalled(peer, one))
@@ -90,10 +91,12 @@ export class Deployment {
       isEnforced,
       isTrusted,
     })
+
     this.#versionOrder = new VersionOrder(hub)
     this.#statuses = scope.lyre.watchStatus()
     scope.own(() => this.#statuses.close())
     this.#timer = scope.timer(() => this.#step())
+
     this.#fleet = new FleetView(hub, () => ({
       key,
       id,
@@ -177,6 +180,7 @@ export class Deployment {
       this.#searchedAt = Number.POSITIVE_INFINITY
       void this.#ask()
     }
+
     const rollout = this.#rollout
     const shown = JSON.stringify(rollout, (key, value) => (key === 'peer' ? value.uuid : value))
     if (shown !== this.#shown) this.#changedAt = now
@@ -187,6 +191,7 @@ export class Deployment {
       return
     }
     this.#shown = shown
+
     const isTrying = rollout.machines.some(
       ({ isHere, state, reason }) => isHere && state === 'trying' && !reason,
     )
@@ -252,6 +257,7 @@ export class Deployment {
       this.#obstacle ??= `version ${shortId(successor.id)} of ${successor.from} has replaced it`
     }
     this.#obstacle ??= this.#refusal()
+
     let release = this.#release
     // Before the stage `open`, ignore failures of unstaged machines, which may stem from an earlier deploy of the same files.
     const failed = rolloutTable.machines.find(
@@ -261,11 +267,13 @@ export class Deployment {
         rolloutTable.canStopRollout(peer),
     )
     const reason = failed && `it has failed on ${failed.peer.name}: ${failed.reason}`
+
     const enter = (stage: Stage, why?: string): void => {
       release = { ...release, stage, ...(why && { reason: readReason(why) }) }
     }
     this.#failure = reason ?? this.#failure
     if (release.stage !== 'stopped' && reason !== undefined) enter('stopped', reason)
+
     const goesOn = release.stage !== 'stopped' && this.#obstacle === undefined
     const hasAnswers =
       this.#hasWaited(now) || (this.#knowsMachines(now) && !rolloutTable.awaitsAnswers)
@@ -273,6 +281,7 @@ export class Deployment {
       rolloutTable.advance(this.#broken)
     const isDue = goesOn && release.stage === 'staged' && rolloutTable.isFinished
     if (isDue && (rolloutTable.hasPassed || this.#isUnstaged(now))) enter('open')
+
     const value = { ...named, release, turn: goesOn ? rolloutTable.turn : [] }
     if (JSON.stringify(value) === JSON.stringify(former.value)) return
     this.#holding = { ...former, value }

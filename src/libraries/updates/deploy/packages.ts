@@ -98,6 +98,7 @@ async function addPackages(
   const hasOwn = hasOwnPackages(listing)
   const project = await projectOf(store, listing, folder)
   if (project === undefined) return listing
+
   const path = await store.resolve(store.join(project.folder, 'package.json'))
   const [description] = (await new SourceTree(store, [path]).list(signal)).values()
   if (description === undefined) return listing
@@ -107,6 +108,7 @@ async function addPackages(
   const isBuiltThere = (one: Package): boolean =>
     facts?.native?.some(({ id, replaces }) => id === idOf(one) && replaces === undefined) === true
   const { places, links } = layOut(project, top, (one, at) => isExcluded(at) || isBuiltThere(one))
+
   const entries: SourceEntry[] = [{ ...description, name: `${top}/package.json` }]
   for (const [one, place] of places) {
     if (isBuiltThere(one)) continue
@@ -117,6 +119,7 @@ async function addPackages(
   for (const [name, place] of [...links, ...commandsOf(project, places, top)]) {
     entries.push({ ...made, name, kind: 'link', target: wayFrom(name, place) })
   }
+
   const rules = ignore({ ignoreCase: false }).add(exclude.filter(isAboutPackages))
   const kept = entries.filter(({ name }) => !rules.ignores(name.slice(top.length + 1)))
   const folders = foldersOf(kept.map(({ name }) => name)).map(
@@ -126,6 +129,7 @@ async function addPackages(
     ({ name }) => !hasOwn || !`${name}/`.startsWith(`${top}/node_modules/`),
   )
   const all = new Map([...folders, ...kept, ...own].map((one) => [one.name, one]))
+
   if ([...all.values()].filter(({ kind }) => kind === 'file').length <= FILES_MAX) return all
   throw new UsageError(
     `${folder} and its packages have more than ${FILES_MAX} files: move the packages that it does not need to devDependencies`,
@@ -149,6 +153,7 @@ export function layOut(
     from === ''
       ? undefined
       : (taken.get(`${from}/node_modules/${name}`) ?? find(parentOf(from), name))
+
   const serve = (user: Package, from: string): void => {
     for (const [name, needed] of user.dependencies) {
       const found = find(from, name)
@@ -160,6 +165,7 @@ export function layOut(
       else links.set(place, known)
     }
   }
+
   serve(project, top)
   // `places` grows during the loop, so each package is visited after the packages that it is nested in.
   for (const [user, place] of places) {

@@ -43,6 +43,7 @@ export async function namesPackages(store: FileStore, folder: string): Promise<b
 async function addDependencies(store: FileStore, project: Package): Promise<void> {
   const packages = new Map([[project.folder, project]])
   const offers: { readonly user: Package; readonly name: string; readonly folder: string }[] = []
+
   for (const user of packages.values()) {
     for (const [name, need] of needsOf(user)) {
       const found = await resolvePackage(store, user.folder, name)
@@ -52,6 +53,7 @@ async function addDependencies(store: FileStore, project: Package): Promise<void
         )
       }
       if (found === undefined) continue
+
       if (need === 'offered') offers.push({ user, name, folder: found.folder })
       else {
         const known = packages.get(found.folder) ?? found
@@ -62,6 +64,7 @@ async function addDependencies(store: FileStore, project: Package): Promise<void
       }
     }
   }
+
   for (const { user, name, folder } of offers) {
     const known = packages.get(folder)
     if (known !== undefined) user.dependencies.set(name, known)

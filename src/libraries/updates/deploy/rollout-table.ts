@@ -111,6 +111,7 @@ export class RolloutTable {
       ({ peer, value }) =>
         value.answer?.mark === mark || (value.name === name && !answered.has(peer.uuid)),
     )
+
     for (const [place, row] of [...this.#rows]) {
       if (!row.hasAnswered && answered.has(row.peer.uuid) && row.turn !== 'given')
         this.#rows.delete(place)
@@ -118,12 +119,14 @@ export class RolloutTable {
     const here = new Set(records.map(({ peer, key }) => placeOf(peer) + key))
     for (const [place, row] of [...this.#rows])
       this.#rows.set(place, { ...row, isHere: here.has(place) })
+
     for (const { peer, key, value } of records) {
       const answer = value.answer?.mark === mark ? value.answer : undefined
       const place = placeOf(peer) + key
       const former = this.#rows.get(place)
       const state = answer?.state ?? (former?.state === 'failed' ? 'failed' : 'waiting')
       const isWhole = state === 'trying' || state === 'done'
+
       this.#rows.set(place, {
         peer,
         state,
@@ -143,6 +146,7 @@ export class RolloutTable {
         turn: former?.turn ?? (value.current?.id === id ? 'free' : undefined),
       })
     }
+
     for (const { peer } of this.#all) this.#places.set(placeOf(peer), true)
     this.#mergeReturned()
     this.#others = fleet.filter(({ peer }) => !this.#places.has(placeOf(peer))).map(otherOf)

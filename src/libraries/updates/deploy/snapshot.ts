@@ -48,6 +48,7 @@ export async function takeSnapshot(
   if (own.get(name)?.kind === 'file') {
     throw new UsageError(`${folder} is a file: deploy the folder that it is in`)
   }
+
   const packing = { ...options, exclude: tree.portablePatterns() }
   const pack = async (entries: Listing): Promise<Listing> =>
     packages ? await withPackages(store, entries, packing) : entries
@@ -63,6 +64,7 @@ export async function takeSnapshot(
   const facts = keepsModes ? stated : withPrivate(store, own, stated)
   const runnable = keepsModes ? listing : await withRunnableScripts(store, listing)
   const reading = await sources.read(withFacts(runnable, name, facts), options)
+
   const refuseChange = (changed: string | undefined): void => {
     if (changed === undefined) return
     throw new UsageError(
@@ -72,6 +74,7 @@ export async function takeSnapshot(
   refuseChange(reading.changed[0]?.name)
   const snapshot = sources.describe(reading)
   refuseIncomplete(folder, decodeManifest(snapshot.manifest))
+
   const kept: (Uint8Array | undefined)[] = []
   for (
     let bytes = 0;
@@ -83,12 +86,14 @@ export async function takeSnapshot(
     kept.push(piece)
   }
   refuseChange(firstDifference(listing, await pack(await tree.list(signal))))
+
   const pathsOf = (typed: readonly string[] = []): Promise<string[]> =>
     Promise.all(typed.map((path) => dataPathOf(store, folder, path)))
   const [data, notData] = [await pathsOf(options.data), await pathsOf(options.notData)]
   // Returns a copy, because the caller releases the buffer.
   const read = async (piece: number): Promise<Uint8Array | undefined> =>
     kept[piece]?.slice() ?? (await snapshot.read(piece))
+
   return {
     name,
     manifest: snapshot.manifest,

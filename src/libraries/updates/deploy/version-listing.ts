@@ -68,6 +68,7 @@ export async function listInstalled(
   if (own.get(store.nameOf(folder))?.kind === 'file') {
     throw new UsageError(`${folder} is a file: name the folder that it is in`)
   }
+
   const packed = await withPackages(store, own, {
     folder,
     exclude: tree.portablePatterns(),
@@ -80,12 +81,14 @@ export async function listInstalled(
     ...withPrivate(store, own, facts),
   }
   const entries = [...withFacts(runnable, store.nameOf(folder), stated).values()]
+
   const all = (kind: SourceEntry['kind']): SourceEntry[] =>
     entries.filter((entry) => entry.kind === kind)
   const links = all('link').map((link) => ({ target: '', ...link }))
   const unread = all('other').map((entry) => ({ reason: '', ...entry }))
   const leftOut = [...unread, ...leavingLinks({ folders: all('folder'), links })]
   refuseIncomplete(folder, { files: all('file'), leftOut })
+
   const dateOf = ({ kind, modifiedAt }: SourceEntry): number =>
     kind === 'file' ? Math.floor(modifiedAt / 1_000) * 1_000 : 0
   return new Map(entries.map((entry) => [entry.name, { ...entry, modifiedAt: dateOf(entry) }]))

@@ -37,17 +37,21 @@ export async function signFolder(
   const hub = filesOf(lyre)
   const { signatures } = hub
   if (!signatures.rights.hasDevices) return undefined
+
   hub.join(group)
   const scope = Scope.overRestarts(lyre, order.signal)
   scope.own(lyre.want(FLEET_SUBSCRIPTION))
+
   return await scope.run(async () => {
     const { signal } = scope
     const sources = new Sources(store)
     const listing = await listInstalled(store, folder, { ...order, signal })
     const { version } = sources.describe(await sources.read(listing, { signal }), true)
+
     await scope.started('signVersion() needs a node that runs')
     await awaitAnswers(lyre, group, signal)
     signal.throwIfAborted()
+
     // Sign a time just after all versions that the machines have run, so that the next deploy is still later.
     const ats = hub.machines
       .list()

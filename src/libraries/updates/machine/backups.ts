@@ -97,6 +97,7 @@ export class Backups {
     const root = this.#root
     const moves = new Map<string, Move>()
     const lists = new Map<string, Map<string, string>>()
+
     for (const name of names) {
       const place = await this.#findPlace(releaseFolder, name)
       const list = listOf(name)
@@ -110,6 +111,7 @@ export class Backups {
         link: linkTo(place, name),
       })
     }
+
     for (const [list, places] of lists) await this.#writePlaces(list, places)
     const errors = await this.#mover.moveAll([...moves.values()])
     for (const [name, move] of moves) {

@@ -105,6 +105,7 @@ class Moving {
     const { dirname, join } = disk.path
     const { from, to, link, needsLink } = this.move
     const tempPath = join(dirname(from), TEMP_LINK)
+
     await changeFolder(disk, dirname(from), async () => {
       await disk.rm(tempPath, { force: true })
       let hasLink = true
@@ -112,6 +113,7 @@ class Moving {
         if (needsLink) throw error
         hasLink = false
       })
+
       try {
         await changeFolder(disk, dirname(to), async () => {
           if (!(await isSameFile(disk, from, to))) await this.#rename()
@@ -121,6 +123,7 @@ class Moving {
       } finally {
         await disk.rm(tempPath, { force: true })
       }
+
       for (const ending of this.#endings) {
         if (!(await isSameFile(disk, from + ending, to + ending))) continue
         await disk.sync(dirname(from))

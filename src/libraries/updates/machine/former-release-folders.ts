@@ -89,6 +89,7 @@ export class FormerReleaseFolders {
       const isCopy = copies.has(name) && copies.get(name) === (await releaseFolder.contentOf(name))
       if (!anchored.includes(name) && (hasSidecars || !isCopy)) names.push(name)
     }
+
     const reasonOf = (name: string): string => {
       if (data.has(name)) return REASONS.earlier
       if (releaseFolder.isShipped(name)) return REASONS.changed
@@ -101,11 +102,14 @@ export class FormerReleaseFolders {
         ? backupListOf(releaseFolder.name)
         : undefined
     }
+
     const unmoved = await this.#backups.takeFrom(releaseFolder.name, names, reasonOf, listOf)
     for (const name of unmoved) this.#backups.reportStuck(name, releaseFolder.pathOf(name))
     const stuck = [...anchored, ...unmoved]
+
     if (!removes) return
     if (stuck.length > 0) return await this.#removeExcept(releaseFolder, new Set(stuck), '')
+
     // Rename it first: in a half-deleted release folder without its record, all files would look like local ones.
     const trash = root.at(`${releaseFolder.name}.draft`)
     await removeAll(root.disk, trash)
@@ -160,6 +164,7 @@ export class FormerReleaseFolders {
       const path = data.has(name) ? root.at(DATA, name) : visible?.pathOf(name)
       return path !== undefined && (await leadsTo(root.disk, path, releaseFolder.pathOf(name)))
     }
+
     const aboveData = releaseFolder.foldersAboveData()
     const contents = await releaseFolder.scan({
       enters: async (name) =>
@@ -170,6 +175,7 @@ export class FormerReleaseFolders {
       isKept: (name, stats) => (stats.isDirectory() || data.names.has(name)) && isAnchored(name),
       isQuick,
     })
+
     const anchored: string[] = []
     for (const { name, stats } of contents.locals) {
       if (!stats.isSymbolicLink() && (await isAnchored(name))) anchored.push(name)

@@ -174,20 +174,24 @@ export class Installer {
     const versions = this.#versions
     const { options } = this.#context
     const overwrite = isOn(options.overwrite)
+
     await this.#retire(confirm)
     const before = this.#state
     const { current } = before
     if (isSame(current, version)) return await this.repair(source, confirm)
+
     const manifest = await source.manifest(await this.#versions.manifestOf(version))
     versions.root.bestEffort.reset()
     await this.#releaseFolders.tidy(before, version)
     await this.#retryWhileFull(() => versions.checkLinks(), confirm)
+
     const conflicts = await versions.inTheWay(topsOf(manifest))
     const found = conflicts.map(({ name }) => name)
     // Before the first update, existing entries are checked for conflicts one by one, as in a plain fetch.
     const isFirst = current === undefined || current.id === FOUND.id
     const isCheckedPerEntry = isFirst && conflicts.every(({ isLink }) => !isLink)
     if (!isCheckedPerEntry && !overwrite) this.#refuse(conflicts)
+
     await this.#fetch(source, manifest, found, confirm)
     this.#refuse(
       (await versions.inTheWay(topsOf(manifest))).filter(({ name }) => !found.includes(name)),
@@ -197,6 +201,7 @@ export class Installer {
       const originals = versions.originals.folderOf(version)
       await checkAddons(versions.root, originals, manifest, versions.platform)
     }
+
     const incoming: IncomingVersion = {
       version,
       manifest,
@@ -211,12 +216,14 @@ export class Installer {
       () => this.#releaseFolders.build(before, incoming),
       confirm,
     )
+
     const leftOut = [...manifest.leftOut.map(({ name }) => name), ...plan.moved]
     const steps = { trial: source.trial ?? options.trial, check: options.check }
     const needs = unlessEmpty((['trial', 'check'] as const).filter((step) => steps[step]))
     const data = plan.shared.paths.every((path) => plan.data.paths.includes(path))
       ? undefined
       : plan.data.paths
+
     try {
       confirm()
       await this.#releaseFolders.admitData(plan)
@@ -239,6 +246,7 @@ export class Installer {
         await this.#releaseFolders.removeTempFiles()
       throw error
     }
+
     await this.#settle(version, before, confirm, source.trial)
   }
 
@@ -396,10 +404,12 @@ export class Installer {
       const failure = failureOf(this.#state, id)
       return failure === undefined ? undefined : new Error(`${name} has failed: ${failure}`)
     }
+
     for (let { pending } = this.#state; pending !== undefined; { pending } = this.#state) {
       // The version never ran, so it does not count as failed. If the cause persists, the next attempt reports it.
       if (pending.isUntried) return this.#withdraw(before)
       if (pending.kind === ROLLBACK) this.#context.report('returning', errorNow())
+
       // After a restart there is no `confirm` to cancel a wait for disk space, so an inactive version does not wait.
       const mayWait =
         confirm !== undefined ||
@@ -422,6 +432,7 @@ export class Installer {
         confirm?.()
         throw new UsageError(`${name} cannot become visible: ${(error as Error).message}`)
       }
+
       const failure = await this.#releaseFolders.followSaves(
         this.#state,
         (pending.kind === 'trial' && localTrial) || this.#try.bind(this, pending),
@@ -429,6 +440,7 @@ export class Installer {
       const state = afterTrial(this.#state, failure)
       await this.#save({ ...state, pending: state.pending && { ...state.pending, attempts: 1 } })
     }
+
     // A failure here does not fail the version, and the next update retries the step.
     const retiring = this.#retire(confirm).then(() => true)
     const isRetired = await this.#versions.root.bestEffort.attempt(

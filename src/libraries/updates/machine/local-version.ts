@@ -98,17 +98,20 @@ export async function installFolder(
   if (proof === undefined && options.signature !== undefined) {
     throw new UsageError('signature has to be a result of signVersion()')
   }
+
   const { group, name = store.nameOf(folder).slice(0, TITLE_LENGTH_MAX) } = options
   const to = store.disk.path.resolve(options.to)
   const snapshot = await readFolder(store, folder)
   const fresh = seriesFor(store.hash, `installed\0${name}`)
   const versions =
     (await findRoot(tools, to, name)) ?? new VersionStore(tools, to, rootNameOf(fresh))
+
   const schedule: Schedule = (ms, callback) => {
     const timer = clock.timer(callback)
     timer.set(clock.now() + ms)
     return () => timer.set(Number.POSITIVE_INFINITY)
   }
+
   const putAside: PutAside[] = []
   const context = {
     options: { to, overwrite: true, programGid: options.programGid },
@@ -125,10 +128,12 @@ export async function installFolder(
     from: '',
     failed: [],
   })
+
   try {
     await installer.open()
     await installer.resumeWithoutTrial()
     const { state } = installer
+
     const data = await dataPathsOf(store, folder, state, options.data)
     const same = await sameManifest(store, versions, state, snapshot.manifest)
     const encoded = same ?? snapshot.manifest
@@ -138,6 +143,7 @@ export async function installFolder(
       ...localVersionOf(state, snapshot.version, replaces),
       proof,
     }
+
     const fill = async (place: Place): Promise<Uint8Array> => {
       const destination = new Destination(store, {
         ...place,
@@ -156,11 +162,13 @@ export async function installFolder(
       await copyPieces(snapshot, destination, folder)
       return encoded
     }
+
     const key = offerKey(seriesOf(state.key), group)
     const source = { key, name, from: state.from, version, isLocal: true, data, fill }
     await switchTo(installer, { ...source, manifest: async () => manifest }, options.trial)
     if (same) await outrank(installer, version, replaces)
     if (installer.state.key !== key) await installer.amend({ key })
+
     const warnings = [...versions.root.bestEffort.failures]
     if (proof !== undefined && proof.id !== snapshot.version.id) warnings.push(OTHER_FILES)
     return { id: version.id, isNew: !same, putAside, warnings }

@@ -74,6 +74,7 @@ export class MachineAnnouncer {
   async serve(state: UpdateState): Promise<void> {
     const { key, name, from, current, previous } = state
     const { hub, scope } = this.#context
+
     const summaries = new Map<string, Summary>()
     for (const version of [current, previous]) {
       const summary =
@@ -82,6 +83,7 @@ export class MachineAnnouncer {
       if (summary !== undefined) summaries.set(summary.size.id, summary)
     }
     this.#summaries = summaries
+
     if (key !== this.#holding?.key) this.#withdraw()
     const size = current && summaries.get(current.id)?.size
     const own = hub.own(key)
@@ -90,6 +92,7 @@ export class MachineAnnouncer {
     if (own?.id === current.id && own.release?.mark === current.release?.mark) return
     const content = await this.#attempt(this.#versions.serve(current))
     if (content === undefined || scope.isClosed) return
+
     const { at, replaces, release, signed } = current
     const facts = { name, from, at, replaces, release, signed, source: false, full: false }
     const value = { ...size, ...facts, held: content.held.size }
@@ -102,6 +105,7 @@ export class MachineAnnouncer {
       read: (piece) => content.read(piece),
       release: (piece) => content.release(piece),
     }
+
     this.#holding = holding
     unlessUsedUp(() => hub.add(holding))
   }
@@ -111,6 +115,7 @@ export class MachineAnnouncer {
     const { hub, scope, hasCheck, hasTrial } = this.#context
     if (scope.isClosed) return
     const group = groupOfOffer(state.key) ?? ''
+
     const keptOf = (version: Version | undefined): KeptVersion | undefined => {
       const id = version && idOf(version)
       if (version === undefined || id === undefined) return undefined
@@ -126,6 +131,7 @@ export class MachineAnnouncer {
         stage: hasStage ? (version.release?.stage ?? 'open') : undefined,
       }
     }
+
     const stop = stopOf(state, hub.lyre.name)
     if (stop !== undefined) hub.catalog.stop(stop)
     const value = readMachine({
@@ -143,6 +149,7 @@ export class MachineAnnouncer {
       obeys: KNOWN_FACTS,
       keptFiles: unlessEmpty(this.#summaries.get(state.current?.id ?? '')?.keptFiles ?? []),
     })
+
     const announced = { key: machineKey(this.#place, group), text: JSON.stringify(value) }
     if (announced.text === this.#announced?.text) return
     this.#announced = announced

@@ -87,6 +87,7 @@ export class ManualChangeWatcher {
     const tops = await versions.namesIn(current)
     this.#watch(root.to, (name) => name === root.name || tops.includes(name))
     this.#watch(root.path, (name) => name === CURRENT || name === nameOf(current))
+
     if (tops.length === 0 || !isSame(await versions.linked(), current)) {
       return { text: `${root.at(CURRENT)} no longer leads to it`, isWhole: true }
     }
@@ -96,6 +97,7 @@ export class ManualChangeWatcher {
       if ((await targetAt(root.disk, path))?.startsWith(OWN_PREFIX)) continue
       return { text: `${path} no longer leads to it`, isWhole: true }
     }
+
     const releaseFolder = await ReleaseFolder.of(
       root.store,
       root.at(nameOf(current)),
@@ -107,6 +109,7 @@ export class ManualChangeWatcher {
     for (const folder of [...new Set(code.map(parentOf))].slice(0, FOLDERS_MAX)) {
       this.#watch(releaseFolder.pathOf(folder), (name) => CODE.test(name))
     }
+
     for (const name of code) {
       if (await releaseFolder.isUnchanged(name)) continue
       return { text: `${root.store.join(root.to, name)} was changed or removed`, isWhole: false }

@@ -52,12 +52,14 @@ export async function checkAddons(
       found.targets.add(`${target.system}-${target.processor}`)
     }
   }
+
   const refused = []
   for (const [family, { name, path, targets }] of foreign) {
     if (fitting.has(family) || (await isForOtherSystems(store, store.join(folder, path), own)))
       continue
     refused.push({ name, reason: [...targets].join(', ') })
   }
+
   if (refused.length === 0) return
   throw new UsageError(
     `the native addons of ${listOf(refused)} cannot run on this machine, which is ${own.system}-${own.processor}: install these packages for it (npm install --os=${own.system} --cpu=${own.processor}), or let lyre install build them there`,

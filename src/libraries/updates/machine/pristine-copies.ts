@@ -161,6 +161,7 @@ export class Originals {
     const folder = this.#root.at(nameOf(version))
     const record = new WriteRecord(store, folder, seriesPrefix)
     await record.load()
+
     const all = (kind: string): EntryState[] =>
       record.names().flatMap((name) => record.statesOf(name, kind).slice(0, 1))
     const files = all('file').map((state) => ({ ...state, bytes: state.bytes ?? 0 }))
@@ -171,6 +172,7 @@ export class Originals {
         isSingle ? idToBytes(content) : await hashesOf(store, store.join(folder, name), bytes),
       )
     }
+
     const links = all('link')
       .map((state) => ({ ...state, target: state.content ?? '' }))
       .filter(({ name, target }) => placeOf(name, target) === undefined)

@@ -26,8 +26,10 @@ export async function listPrograms(disk: Disk): Promise<Program[]> {
   const read = (path: string): Promise<string> => disk.readFile(path, 'utf8').catch(() => '')
   const follow = (path: string): Promise<string> => disk.readlink(path).catch(() => '')
   const list = (path: string): Promise<string[]> => disk.readdir(path).catch(() => [])
+
   const pids = (await list('/proc')).filter((name) => /^\d+$/.test(name))
   if (pids.length === 0) return []
+
   const [own, boot] = [await follow('/proc/self'), await read('/proc/sys/kernel/random/boot_id')]
   const statOf = async (pid: string): Promise<string[]> => {
     const stat = await read(`/proc/${pid}/stat`)
@@ -35,12 +37,14 @@ export async function listPrograms(disk: Disk): Promise<Program[]> {
   }
   const ancestors = new Set([own])
   for (const pid of ancestors) ancestors.add((await statOf(pid))[FIELDS.parent] ?? own)
+
   const programs: Program[] = []
   await forEachAtOnce(pids, async (pid) => {
     const folder = `/proc/${pid}`
     const line = await read(`${folder}/cmdline`)
     // Skip this process, and those with an empty command line: kernel threads and processes that have ended.
     if (pid === own || line === '') return
+
     const id = `${boot.trim()} ${pid} ${(await statOf(pid))[FIELDS.start]}`
     const cwd = await follow(`${folder}/cwd`)
     const paths = [cwd, await follow(`${folder}/exe`)]
@@ -50,6 +54,7 @@ export async function listPrograms(disk: Disk): Promise<Program[]> {
     const words = line.split(/\0[^\0]/.test(line) ? '\0' : /[ \0]/).filter(Boolean)
     programs.push({ id, pid, isAncestor: ancestors.has(pid), words, paths, arguments: resolved })
   })
+
   return programs
 }
 

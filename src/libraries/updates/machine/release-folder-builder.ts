@@ -49,6 +49,7 @@ export async function buildReleaseFolder(
   const releaseFolder = await ReleaseFolder.of(store, folder, seriesPrefix)
   const attributes = new AttributeWriter(store, folder, seriesPrefix)
   const own = await disk.lstat(folder)
+
   const unsynced: string[] = []
   /** Final modes, by path, that are applied last because they would keep the owner from writing or syncing the entry. */
   const lateModes = new Map<string, number>()
@@ -66,6 +67,7 @@ export async function buildReleaseFolder(
     if ((mode & needed) !== needed) lateModes.set(path, mode)
     unsynced.push(state.name)
   }
+
   const write = async (state: EntryState): Promise<void> => {
     const { name, kind, content = '' } = state
     const [path, original] = [releaseFolder.pathOf(name), store.join(originals, name)]
@@ -73,6 +75,7 @@ export async function buildReleaseFolder(
       await disk.symlink(content, path)
       return await attributes.dateLink(path, state.modifiedAt)
     }
+
     const { mode = OWNER } = state
     const readable = kind === 'folder' ? 0o500 : OWNER_READS
     if ((mode & readable) !== readable) await disk.chmod(original, mode | readable)
@@ -81,6 +84,7 @@ export async function buildReleaseFolder(
     const former = ownership?.kind === kind ? ownership : undefined
     await finish(state, former, modeOf(state, former, outgoing))
   }
+
   const folders = plan.written.filter(({ kind }) => kind === 'folder')
   for (const state of folders) await write(state)
   await forEachAtOnce(plan.written.slice(folders.length), write)
@@ -94,6 +98,7 @@ export async function buildReleaseFolder(
     const modifiedAt = Math.floor(former.mtimeMs)
     await finish({ name, kind: 'file', modifiedAt }, former, former.mode & 0o7777)
   }
+
   const copies = new Map<string, unknown>()
   for (const { name } of plan.copied) {
     await copy(outgoing, name)
@@ -112,6 +117,7 @@ export async function buildReleaseFolder(
   await saveRecord(releaseFolder, { plan, outgoing, leftOut })
   await plan.privateFiles.protect(disk, releaseFolder, plan.shipped)
   await ReleaseFolder.writeCopies(store, folder, copies)
+
   for (const [path, mode] of [...lateModes].reverse()) {
     if (mode & OWNER_READS) await attributes.set(path, { mode })
   }
@@ -143,10 +149,12 @@ export async function restoreReleaseFolder(
     (name) => parentOf(name) === '' || plan.former.get(parentOf(name))?.kind === 'folder',
   )
   if (outermost.length === 0) return
+
   await announce()
   const needed = new Set(missing.flatMap((name) => [...foldersAbove(name), name]))
   const written = plan.written.filter(({ name }) => needed.has(name))
   const tempPath = `${outgoing.folder}.draft`
+
   try {
     await removeAll(disk, tempPath)
     await buildReleaseFolder(root, tempPath, { ...input, plan: { ...plan, written, copied: [] } })

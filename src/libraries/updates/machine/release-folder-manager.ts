@@ -179,11 +179,13 @@ export class ReleaseFolders {
     ]
     const names = new Set([...data.names, ...carried.names])
     if (outgoing === undefined || visible === undefined || names.size === 0) return await trial()
+
     const [from, to] = [
       await this.#releaseFolderOf(nameOf(outgoing)),
       await this.#releaseFolderOf(nameOf(visible)),
     ]
     const shared = this.#sharedData(data)
+
     let work: Promise<void> = Promise.resolve()
     let isDue = false
     const collect = (): Promise<void> => {
@@ -198,6 +200,7 @@ export class ReleaseFolders {
       })
       return work
     }
+
     const ends = [...new Set([...names].map(parentOf))].flatMap((folder) => {
       try {
         return this.#root.disk.watch(from.pathOf(folder), (one) => {
@@ -208,6 +211,7 @@ export class ReleaseFolders {
         return []
       }
     })
+
     try {
       await collect()
       return await trial()
@@ -227,11 +231,13 @@ export class ReleaseFolders {
     const outgoing = await this.#outgoingFor(state, incoming)
     const plan = await this.#plan(state, incoming, outgoing)
     if (plan.inTheWay.length > 0 && !overwrite) throw inTheWay(root.to, plan.inTheWay)
+
     await pinOutwardLinks(root, incoming.found)
     const name = nameOf(version)
     const tempPath = root.at(`${name}.draft`)
     const originals = this.#versions.originals.folderOf(version)
     const leftOut = new Set(manifest.leftOut.map((entry) => entry.name))
+
     try {
       await removeAll(root.disk, tempPath)
       const copies = await buildReleaseFolder(root, tempPath, {
@@ -245,10 +251,12 @@ export class ReleaseFolders {
         originals,
         plan.privateFiles.withModes(manifest),
       )
+
       // The outgoing version stays on the disk, and may have the same secrets with open modes.
       // So may a .env that it leaves to the machine, of which the new version says nothing.
       const left = plan.moved.filter(isEnvFile).map((file) => ({ name: file, mode: 0o640 }))
       await plan.privateFiles.protect(root.disk, outgoing, [...plan.shipped, ...left])
+
       for (const same of plan.same) copies.set(same, await outgoing.contentOf(same))
       const former = state.current ?? (incoming.found.length > 0 ? FOUND : undefined)
       if (former !== undefined && (copies.size > 0 || (await this.has(former)))) {
@@ -256,6 +264,7 @@ export class ReleaseFolders {
         await ReleaseFolder.writeCopies(root.store, root.at(nameOf(former)), copies)
       }
       if (state.current) await this.#backups.expect(nameOf(state.current), plan.locals)
+
       await this.#former.makeWay(await this.#releaseFolderOf(name), outgoing, plan.shared)
       await root.disk.rename(tempPath, root.at(name))
       await root.disk.sync(root.path)
@@ -280,15 +289,18 @@ export class ReleaseFolders {
     const { pending } = state
     const [visible, outgoing] = [visibleIn(state), outgoingIn(state)]
     const isRollback = pending?.kind === ROLLBACK
+
     if (outgoing !== undefined && !isRollback) {
       await this.#takeOver(state.key, outgoing, await versions.namesIn(visible))
       await versions.prepareRollback(outgoing)
     }
+
     const to = visible && (await this.#releaseFolderOf(nameOf(visible)))
     const from =
       outgoing && (await this.has(outgoing))
         ? await this.#releaseFolderOf(nameOf(outgoing))
         : undefined
+
     // In a rollback, the steps are best-effort, so that nothing the failed version did keeps the previous one from starting.
     const attempt = (task: string, act: Promise<unknown>): Promise<unknown> =>
       isRollback ? bestEffort.attempt(task, act) : act
@@ -299,16 +311,19 @@ export class ReleaseFolders {
         LocalFiles.removeLinksToCurrent(this.#root, to),
       )
     }
+
     const local = from && to && this.#localFiles(state, { from, to, kind: switchKindOf(state) })
     if (local !== undefined) await attempt('find the local files', local.find())
     if (outgoing !== undefined && isSame(await versions.linked(), outgoing)) {
       const noting = this.#former.noteUsers(nameOf(outgoing), await versions.namesIn(outgoing))
       await bestEffort.attempt('note the programs of the previous version', noting)
     }
+
     await versions.switchTo(visible)
     if (local !== undefined) await attempt(`move the local files of ${from?.folder}`, local.move())
     await versions.finishSwitch(visible, outgoing)
     if (to === undefined) return
+
     const [data, carried] = [new DataPaths(state.data), new DataPaths(state.carried)]
     // The remaining steps are best-effort, so that a full disk does not block the version.
     if (pending !== undefined) {
@@ -317,6 +332,7 @@ export class ReleaseFolders {
         this.#backups.putBack(to, (name) => data.has(name)),
       )
     }
+
     const excluded = new ExcludedPaths(state.exclude)
     const isWanted = (name: string): boolean =>
       to.isShipped(name) || carried.has(name) || excluded.has(name, true)
@@ -441,6 +457,7 @@ export class ReleaseFolders {
     // The machine's own patterns also count, because the publisher may not have heard of them.
     const own = installation?.name === state.name ? installation.exclude : undefined
     const isBack = release?.mark.startsWith(ROLLBACK_PREFIX) && (await this.has(incoming.version))
+
     return await planReleaseFolder(this.#root.store, {
       manifest: incoming.manifest,
       builds: await findBuilds(this.#root, originals, incoming.manifest),
@@ -480,6 +497,7 @@ export class ReleaseFolders {
     const folder = this.#root.at(nameOf(outgoing))
     const conflicts = await versions.inTheWay(names)
     if (conflicts.length === 0) return
+
     await this.#makeFolderOf(outgoing)
     await versions.point(outgoing)
     if (outgoing.id === FOUND.id) {
@@ -487,6 +505,7 @@ export class ReleaseFolders {
         disk.rename(join(to, recordName(seriesOf(key))), join(folder, recordName(seriesPrefix))),
       )
     }
+
     for (const { name, isLink } of conflicts) {
       const [path, place] = [join(to, name), join(folder, name)]
       await versions.replaceByLink(name, async () => {
@@ -499,6 +518,7 @@ export class ReleaseFolders {
         await disk.sync(folder)
       })
     }
+
     await disk.sync(folder)
   }
 

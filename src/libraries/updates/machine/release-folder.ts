@@ -163,6 +163,7 @@ export class ReleaseFolder {
     const allOwnerships = new Map<string, Ownership>()
     const links = new Map<string, string>()
     const changed = new Map<string, DiskStats>()
+
     const tops = this.#tops ?? (await orAbsent(disk.readdir(this.folder))) ?? []
     let level = tops.filter((name) => !name.startsWith(OWN_PREFIX))
     while (level.length > 0) {
@@ -175,6 +176,7 @@ export class ReleaseFolder {
         entries.set(this.record.statesOf(name, ownership.kind)[0]?.name ?? name, ownership)
         const place = await this.placeOf(name, stats)
         if (place !== undefined) return void links.set(name, place)
+
         const isOurs =
           !(await options.isKept?.(name, stats)) && (await this.#isOurs(name, stats, options))
         if (stats.isDirectory() && (isOurs || (await options.enters(name)))) {
@@ -184,6 +186,7 @@ export class ReleaseFolder {
       })
       level = next
     }
+
     const { names, databases, strays } = joinDatabases(entries, links, changed.keys())
     const locals: LocalEntry[] = []
     for (const name of new Set([...names, ...databases])) {

@@ -99,11 +99,13 @@ export class SharedData {
     const { store, disk } = this.#root
     const moves: Move[] = []
     const merged: string[] = []
+
     const plan = async (name: string): Promise<void> => {
       const [from, to] = [releaseFolder.pathOf(name), this.#pathOf(name)]
       const stats = await orAbsent(disk.lstat(from))
       if (stats === undefined || (await releaseFolder.placeOf(name, stats)) !== undefined) return
       if (await leadsTo(disk, to, from)) return
+
       const isMerged = stats.isDirectory() && (await store.stat(to))?.kind === 'folder'
       // Merge the folder entry by entry, because some of its entries became data paths before the folder did.
       if (isMerged && !releaseFolder.wasLinked(name)) {
@@ -121,6 +123,7 @@ export class SharedData {
         moves.push({ from, to, link, linkBack, needsLink: true })
       }
     }
+
     for (const name of this.#data.names) {
       if (
         !(isInUse || releaseFolder.wasLinked(name)) ||
@@ -129,6 +132,7 @@ export class SharedData {
         continue
       if (await this.#makeFoldersAbove(name, releaseFolder)) await plan(name)
     }
+
     for (const error of (await this.#mover.moveAll(moves)).values()) throw error
     for (const name of merged) await this.#replaceByLink(releaseFolder, name)
     return moves.length > 0
@@ -230,15 +234,18 @@ export class SharedData {
       this.#data.has(name) &&
       (await this.#makeFoldersAbove(name, releaseFolder)) &&
       (await store.stat(this.#pathOf(name))) === undefined
+
     const changed = new Set<string>()
     for (const { name, mode = USUAL_MODES.folder } of manifest.folders) {
       if (await isFree(name)) await this.#makeFolder(name, mode)
     }
+
     for (const [name, initialFiles] of this.#initialFilesOf(manifest)) {
       const copied: InitialFile[] = []
       for (const initial of initialFiles)
         if (await store.stat(initial.tempPath)) copied.push(initial)
       if (copied.length === 0 || !(await isFree(name))) continue
+
       // Back up old sidecar files only on the first attempt. If temporary files are gone, an interrupted call has already moved ours here.
       if (copied.length === initialFiles.length)
         await this.#backups.clear(this.#folder, name, REASONS.earlier)
@@ -250,11 +257,13 @@ export class SharedData {
         changed.add(dirname(path))
       }
     }
+
     for (const { name, target } of manifest.links) {
       if (!(await isFree(name))) continue
       await disk.symlink(target, this.#pathOf(name))
       changed.add(dirname(this.#pathOf(name)))
     }
+
     await store.syncAll([...changed])
   }
 
@@ -267,6 +276,7 @@ export class SharedData {
     const changed = new Set<string>()
     const above = new Set<string>()
     let isRecorded = true
+
     for (const path of this.#data.paths) {
       const name = bareName(path)
       const [own, target] = [releaseFolder.pathOf(name), linkTo(DATA, name)]
@@ -274,6 +284,7 @@ export class SharedData {
       if (!(await releaseFolder.inspector.isFolder(folders[0] ?? ''))) continue
       if (!(await makeFoldersAbove(disk, releaseFolder.folder, name, this.#folder))) continue
       if (!(await this.#makeFoldersAbove(name, releaseFolder))) continue
+
       for (const folder of folders) above.add(folder)
       if (path !== name && (await store.stat(this.#pathOf(name))) === undefined) {
         await this.#makeFolder(name)
@@ -282,15 +293,18 @@ export class SharedData {
       if ((await store.stat(own)) === undefined) {
         await changeFolder(disk, parent, () => disk.symlink(target, own))
       }
+
       changed.add(parent)
       isRecorded &&= releaseFolder.wasLinked(name)
       releaseFolder.record.expect({ name, kind: 'link', content: target })
     }
+
     for (const folder of above) {
       const stats = await disk.lstat(releaseFolder.pathOf(folder))
       await ifAllowed(copyRights(disk, this.#pathOf(folder), stats))
       changed.add(this.#pathOf(folder))
     }
+
     await store.syncAll([...changed])
     if (!isRecorded) await releaseFolder.record.save()
   }

@@ -30,16 +30,19 @@ export async function findStaleProgram(
 ): Promise<Program | undefined> {
   const programs = (await listPrograms(root.disk)).filter(({ isAncestor }) => !isAncestor)
   if (programs.length === 0) return undefined
+
   const realRoot = await root.disk.realpath(root.path)
   const releaseFolders = new Set(await former.list())
   const users = new Map<string, string>()
   for (const releaseFolder of releaseFolders)
     for (const id of await former.usersOf(releaseFolder)) users.set(id, releaseFolder)
+
   const releaseFolderOf = (path: string | undefined): string | undefined => {
     const [name = ''] =
       path && leadsInto([path], realRoot) ? path.slice(realRoot.length + 1).split('/') : []
     return releaseFolders.has(name) ? name : undefined
   }
+
   const originOf = async ({
     id,
     paths: [cwd, executable = ''],
@@ -53,6 +56,7 @@ export async function findStaleProgram(
     const real = script
       ? await orUnreachable(root.disk.realpath(resolve('/', cwd ?? '', script)))
       : undefined
+
     // Prefer the recorded folder, because the path of a script that was started through the symlink now leads to the visible version.
     const releaseFolder =
       releaseFolderOf(executable) ??
@@ -61,6 +65,7 @@ export async function findStaleProgram(
     const around = INTERPRETER.test(name) ? releaseFolderOf(cwd) : undefined
     return around === undefined ? undefined : { releaseFolder: around, isCertain: false }
   }
+
   let [stale, hasSuccessor]: [Program | undefined, boolean] = [undefined, false]
   for (const program of programs) {
     const origin = await originOf(program)

@@ -31,6 +31,7 @@ export function decodeState(text: string, path: string): UpdateState | undefined
   } catch {
     return undefined
   }
+
   const { version, key, name, from, current, previous, pending, offered, data, failed } = stored
   const { retired, carried, exclude } = stored
   const repair = stored.needsStart === true && { needsStart: stored.needsStart }
@@ -38,6 +39,7 @@ export function decodeState(text: string, path: string): UpdateState | undefined
   if (typeof version === 'number' && version > FORMAT_VERSION) {
     throw new UsageError(`a later version of Lyre has written ${path}: update Lyre`)
   }
+
   const isRight =
     version === FORMAT_VERSION &&
     [key, name, from].every(isText) &&
@@ -47,6 +49,7 @@ export function decodeState(text: string, path: string): UpdateState | undefined
     [data, retired, carried].every(isPathList) &&
     Array.isArray(failed) &&
     failed.every((one) => isVersion(one) && isText(one.reason))
+
   return isRight
     ? {
         key,

@@ -54,12 +54,14 @@ export async function tryOnce(
   const { [step]: act, trialMs = TRIAL_MS } = options
   const { signal } = scope
   signal.throwIfAborted()
+
   // Use a plain controller: a scope would also abort the signal after a passed trial, and so end a program started with it.
   const ending = new AbortController()
   const forget = onAbort(signal, () => ending.abort(signal.reason))
   const cancel = scope.after(trialMs, () =>
     ending.abort(new TimeoutError(`its ${step} took longer than ${trialMs / 1_000} s`)),
   )
+
   try {
     const result = await new Promise((resolve, reject) => {
       ending.signal.addEventListener('abort', () => reject(ending.signal.reason))

@@ -85,6 +85,7 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
   )
   const wanted = new Map<string, EntryState>()
   for (const state of published) wanted.set(state.name, state)
+
   const leftOut = new Set(manifest.leftOut.map(({ name }) => name))
   const named = new DataPaths(input.named)
   const listed = new DataPaths([...input.data, ...named.paths])
@@ -92,18 +93,21 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
   const enters = (name: string): boolean =>
     wanted.get(name)?.kind === 'folder' || listed.isAbove(name)
   const { entries, locals, links } = await outgoing.scan({ enters })
+
   const shipped = published.map((state) =>
     state.kind === 'link'
       ? state
       : privateFiles.withMode(state, state.kind, entries.get(state.name)),
   )
   const renewed = renewedAmong(shipped, outgoing)
+
   // Also derive the data paths from the release folder's symlinks, because a damaged state may have lost them.
   const linked = [...links].flatMap(([name, place]) => (place === DATA ? [name] : [])).sort()
   const before = new DataPaths([...linked, ...input.data])
   const known = new DataPaths([...before.paths, ...named.paths])
   const retired = new Set(input.notData?.map(bareName))
   const paths = [...before.paths.filter((path) => !retired.has(bareName(path))), ...named.paths]
+
   const carried = [...wasCarried.paths]
   const copied: LocalEntry[] = []
   const [moved, same, inTheWay]: [string[], string[], string[]] = [[], [], []]
@@ -130,6 +134,7 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
       if (!yields) inTheWay.push(name)
     } else if (isChanged) same.push(name)
   }
+
   const dropped = droppedKeptFiles(input, entries, wanted).filter((name) => !known.has(name))
   const { keptFiles, restored, inherited } = await keepOrRestore(input, dropped, wanted)
   const data = new DataPaths(paths)
@@ -138,6 +143,7 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
     ({ name }) =>
       !data.has(name) && !isWithin(name, taken) && !moved.includes(databaseOf(name) ?? ''),
   )
+
   return {
     shipped: [...shipped, ...inherited],
     written,

@@ -78,6 +78,7 @@ export class Updater {
       this.#machine.handleTimeout(context.hub.lyre.clock.now())
       this.#retry.set(this.#machine.pollTimeout())
     })
+
     this.#machine = new UpdateMachine({
       known: context.hub,
       overwrite: isOn(context.options.overwrite),
@@ -88,6 +89,7 @@ export class Updater {
       onRelease: (mark) => this.#answers.handleOffer(mark),
       onDue: () => this.#wake(),
     })
+
     this.#installer = new Installer(
       {
         options: context.options,
@@ -100,6 +102,7 @@ export class Updater {
       versions,
       state,
     )
+
     this.#announcer = new MachineAnnouncer(context, versions, context.path)
     this.#manualChanges = new ManualChangeWatcher(
       context.scope,
@@ -107,9 +110,11 @@ export class Updater {
       () => this.state,
       (change) => context.status.handleManualChange(this.state, change),
     )
+
     const { name, from, pending, current } = state
     this.#subject = { id: pending?.version.id ?? '', name, from, offer: undefined }
     this.#answers = new Answers(state)
+
     // Take the lock now, to keep installVersion() out. If that fails, the next update retries, and reports the error.
     this.#claiming = current && versions.lock().catch(() => undefined)
     const { key } = this.state
@@ -199,6 +204,7 @@ export class Updater {
       case 'open':
         if (step.offer !== undefined) this.#subject = subjectOf(step.offer)
         return installer.open()
+
       case 'resume': {
         const { name, from } = this.state
         this.#subject = { id: step.pending.version.id, name, from, offer: undefined }
@@ -209,6 +215,7 @@ export class Updater {
       case 'begin':
         this.#subject = subjectOf(step.offer)
         return
+
       case 'waiting': {
         const error = new Error(describeDelay(step.offer, step.delay))
         return this.#report('waiting', { error, verdict: this.#machine.choose(step.offer).verdict })
@@ -223,6 +230,7 @@ export class Updater {
         return this.#report('fetching')
       case 'list':
         return this.#list(step.offer)
+
       case 'repair':
       case 'replace': {
         const source = versionSourceOf(step.offer, this.#context.scope, this.#context.options)
@@ -345,6 +353,7 @@ export class Updater {
     const has = current && idOf(current)
     const isEnd = state === 'done' || state === 'failed'
     const isIdle = state === 'outdated' || (state === 'waiting' && verdict !== 'take')
+
     if (state === 'returning') offer?.close()
     if (!isIdle) {
       fleetOf(hub.lyre).announce(key, {
@@ -357,12 +366,14 @@ export class Updater {
         entries: error instanceof IncompleteFetchError ? error.entries : undefined,
       })
     }
+
     const mark = version?.release?.mark ?? pending?.version.release?.mark
     // Waiting for its turn is normal, so the answer gives no reason.
     const shown = verdict === 'held' ? undefined : error
     if (mark !== undefined)
       this.#answers.handleUpdate(mark, { state, error: shown, putAside }, isIdle)
     this.#announce()
+
     const update = { ...this.#subject, state, has, error, ...(putAside?.length && { putAside }) }
     status.handleUpdate(update, { stored: this.state, isIdle })
     report(update)

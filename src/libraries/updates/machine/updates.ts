@@ -172,6 +172,7 @@ export class Updates {
     if (this.#run !== undefined) return
     const { lyre } = this.#hub
     const scope = Scope.overRestarts(lyre)
+
     const offers = watchOffers(
       this.#tools.store,
       lyre,
@@ -185,6 +186,7 @@ export class Updates {
     scope.own(offers.close)
     scope.own(lyre.reportVolatile(this.#options.to))
     scope.own(this.#hub.watch(handleHolders))
+
     const run: Run = {
       scope,
       status: new UpdatesStatus(scope),
@@ -195,6 +197,7 @@ export class Updates {
       ready: this.#jobs.take(() => this.#resume(run)),
     }
     this.#run = run
+
     const { rights } = this.#hub.signatures
     if (!rights.hasDevices) return
     const installs = (group: string, name: string): boolean =>
@@ -220,11 +223,13 @@ export class Updates {
     // Only warn of a read error, because the first offer makes the updater read the versions again.
     const warn = (error: Error): undefined =>
       void warnOfOffer(this.#scope, `cannot read the versions in ${to}: ${error.message}`)
+
     for (const rootName of (await rootNamesIn(this.#tools.store.disk, to).catch(warn)) ?? []) {
       const state = await new VersionStore(this.#tools, to, rootName).load().catch(warn)
       if (state !== undefined && groupOfOffer(state.key) === this.#group)
         states.set(rootName, state)
     }
+
     const finding = orAbsent(this.#tools.store.list(to)).then((names = []) =>
       this.#rootNamesBehind(names),
     )
@@ -235,6 +240,7 @@ export class Updates {
       const isLeft =
         !shown.includes(rootName) && shown.some((one) => states.get(one)?.name === state.name)
       if (isLeft && state.pending === undefined) continue
+
       const { name, from } = state
       const isAccepted = await this.#accepts(run, { name, from }).catch((error: unknown) =>
         warnOfOffer(this.#scope, `${name}: ${error instanceof Error ? error.message : error}`),
@@ -243,6 +249,7 @@ export class Updates {
       if (isAccepted) this.#add(run, rootName, state).start()
       else run.dormant.set(name, { rootName, state })
     }
+
     // Report dormant folders only if there is no updater. Otherwise they belong to another fetcher, and their status would go stale.
     if (run.updaters.size === 0) {
       for (const { rootName, state } of run.dormant.values()) run.status.of(rootName, state)
@@ -346,15 +353,18 @@ export class Updates {
         offer,
         error: new UsageError(text),
       })
+
     if (signatures.rights.hasDevices && !run.accepted.has(name)) {
       run.accepted.set(name, true)
       run.scope.defer(() => this.#hub.reconsider())
     }
+
     const refusal = signatures.refusal(key, version, 'update')
     if (refusal !== undefined) {
       refuse(refusal)
       return
     }
+
     const sameName = run.dormant.get(name)
     // Reuse the install root of a locally installed version, which is dormant only because it has no publisher to accept.
     const dormant = isEnforced || sameName?.state.current?.isLocal ? sameName : undefined
@@ -362,6 +372,7 @@ export class Updates {
       rootName: rootNameOf(seriesOf(key)),
       state: { key, name, from, failed: [] },
     }
+
     // Look for an updater again, because another offer may have created one meanwhile.
     const known =
       owner ??

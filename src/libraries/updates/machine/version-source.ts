@@ -45,6 +45,7 @@ export function versionSourceOf(offer: Offer, scope: Scope, options: UpdateOptio
   const internals = internalsOf(offer)
   const { signal } = scope
   const { bytesMax, onProgress } = options
+
   return {
     key: internals.key,
     name: offer.name,
@@ -67,6 +68,7 @@ export function versionSourceOf(offer: Offer, scope: Scope, options: UpdateOptio
         }
       })
       timer.within(CONFIRM_MS)
+
       try {
         signal.throwIfAborted()
         await internals.fetch({

@@ -71,6 +71,7 @@ export class Dialler implements Endpoint {
     if (this.#session.isEnded) return
     const { context, settings } = this.#owner
     const lateMs = Math.max(this.#lateMs, context.polling.turnMs)
+
     let opened: StreamHandlers | undefined
     const stream = dial({
       open: () => {
@@ -89,6 +90,7 @@ export class Dialler implements Endpoint {
         this.#retryAfter('lost')
       },
     })
+
     this.#opening = stream
     this.#timeout.set(deadlineOf(context.host, settings.connectTimeout || -1))
     this.#owner.report({ type: 'connect:delay', address: this.address })

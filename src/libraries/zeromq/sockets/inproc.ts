@@ -62,12 +62,14 @@ export class InprocTransport implements Transport {
       this.#pending.get(name)?.delete(attempt)
       if (this.#pending.get(name)?.size === 0) this.#pending.delete(name)
     }
+
     const wait = (): void => {
       if (session.isEnded) return
       this.#pending.set(name, (this.#pending.get(name) ?? new Set()).add(attempt))
       if (this.#binders.has(name)) retry.set(deadlineOf(host, RETRY_MS))
       remote?.start()
     }
+
     const attempt = (): void => {
       const binder = this.#binders.get(name)
       unlist()
@@ -77,6 +79,7 @@ export class InprocTransport implements Transport {
         join(session, binder, wait)
       }
     }
+
     const retry: Timer = weakTimer(host, attempt)
     const threads = this.#threads
     const session: Session = new Session(threads ? threadOwnerOf(owner) : owner, {
@@ -89,6 +92,7 @@ export class InprocTransport implements Transport {
     })
     const remote: ThreadDialler | undefined =
       threads && new ThreadDialler(threads, name, session, { connect: unlist, lose: wait })
+
     attempt()
     return { address: `inproc://${name}`, close: () => session.leave() }
   }
@@ -101,6 +105,7 @@ function join(dialled: Session, binder: Binder, handleEnd: () => void): void {
     handleEnd: () => binder.sessions.delete(accepted),
   })
   binder.sessions.add(accepted)
+
   let isClosed = false
   const close = (): void => {
     if (isClosed) return
@@ -111,6 +116,7 @@ function join(dialled: Session, binder: Binder, handleEnd: () => void): void {
     dialled.lose()
     handleEnd()
   }
+
   dialled.begin(connectionTo(accepted, close))
   accepted.begin(connectionTo(dialled, close))
   const isAdmitted =
@@ -120,6 +126,7 @@ function join(dialled: Session, binder: Binder, handleEnd: () => void): void {
     close()
     return
   }
+
   // Start the accepting side first. The dialling side has the queued messages, and starting it may end a lingering session.
   accepted.start()
   dialled.start()

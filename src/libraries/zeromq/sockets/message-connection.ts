@@ -135,9 +135,11 @@ export class MessageConnection extends StreamConnection {
   protected read(isLast: boolean): void {
     const zmtp = this.#zmtp
     if (zmtp === undefined) return
+
     const { session } = this
     const now = this.host.clock.now()
     const { outputBytes, ready: wasReady } = zmtp
+
     while (!this.isClosed) {
       if (!isLast && zmtp.ready && session.pipe?.mustPause()) {
         this.pause()
@@ -150,6 +152,7 @@ export class MessageConnection extends StreamConnection {
         session.deliver(event.rest.length === 0 ? [first] : [first].concat(event.rest))
       } else this.#handleEvent(event, now)
     }
+
     if (this.isClosed || isLast) return
     if (zmtp.outputBytes > outputBytes) {
       if (wasReady && zmtp.hasPinged) this.#pingedPause = this.polling.pause

@@ -61,6 +61,7 @@ async function secureWithCurve(
   loadedCiphers.set(host, loading)
   const ciphers = await loading
   const { CurveClient, CurveServer } = await import('../../../../protocol/security/curve.ts')
+
   const { curveSecretKey: secretKey } = settings
   const keyPair = secretKey.length > 0 ? ciphers.keyPairOf(secretKey) : ciphers.createKeyPair()
   const shared = { ciphers, inner, allocate: host.allocate }
@@ -68,6 +69,7 @@ async function secureWithCurve(
     const serverKey = settings.curveServerKey
     return { mechanism: new CurveClient({ ...shared, keyPair, serverKey }) }
   }
+
   let credentials: readonly Uint8Array[] | undefined
   const clients = (key: Uint8Array): boolean => {
     credentials = [key]

@@ -13,12 +13,14 @@ export function socketHostOf({ host, woke, warn }: SocketNode): SocketHost {
       woke()
       callback(...args)
     }
+
   const wakingAll = ({ open, receive, drain, close }: StreamHandlers): StreamHandlers => ({
     open: waking(open),
     receive: waking(receive),
     drain: waking(drain),
     close: waking(close),
   })
+
   return {
     clock: {
       now: () => clock.now(),

@@ -54,12 +54,14 @@ export function listenAt(at: StreamAddress, owner: EndpointOwner, isUrgent: bool
   const options = { ...streamOptionsOf(owner), backlog: owner.settings.backlog, isUrgent }
   const nameOf = (port: number, host?: string): string =>
     'path' in at ? `ipc://${at.path}` : formatTcpAddress({ host: host || at.address, port })
+
   const fail = (failure: unknown): never => {
     const error = socketErrorOf(failure)
     const address = nameOf('port' in at ? at.port : 0).replace(/^\w+:\/\//, '')
     owner.report({ type: 'bind:error', address, error })
     throw error
   }
+
   try {
     const server = owner.context.host.listen(at, options, (stream) =>
       acceptor.accept(stream, nameOf(server.port, stream.localAddress)),

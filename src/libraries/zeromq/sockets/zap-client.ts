@@ -21,6 +21,7 @@ export function askHandler(
   const inproc = context.transports.get('inproc') as Transport
   let endpoint: Endpoint | undefined
   let isOver = false
+
   const giveUp = (): void => {
     isOver = true
     endpoint?.close()
@@ -31,12 +32,14 @@ export function askHandler(
     giveUp()
     answer(verdict)
   }
+
   const readReply = (): void => {
     const reply = pattern.receive()
     if (reply !== undefined) finish(decodeZapReply(reply))
   }
   const change = (): void => void Promise.resolve().then(readReply)
   const pattern = createPattern('DEALER', SOCKET_SETTINGS, { change, dismiss: () => {} })
+
   void Promise.resolve(inproc.isBound?.(ZAP_NAME)).then((isBound) => {
     if (!isBound) finish('NO_HANDLER')
     if (isOver) return
@@ -54,5 +57,6 @@ export function askHandler(
     })
     pattern.send(encodeZapRequest(request))
   })
+
   return giveUp
 }

@@ -46,17 +46,21 @@ export function ofBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Findin
   const chosen = choice?.chosen.filter(({ quiet }) => quiet === undefined) ?? []
   const relevant = relevantBeacons(evidence, beacon)
   const { alive, secure, open = 0, foreign, otherVersion, impostor } = relevant.heard
+
   const failing = beacon.failures.map((failure) => ofFailure(beacon, failure))
   const lately = beacon.failures.filter(({ msAgo }) => !isOver(beacon, msAgo))
+
   const hearing = chosen.filter((each) => isHeardBack(beacon, each))
   // On a /32 network there are no neighbours, so silence is normal.
   const isOpen = !hearing.every(hasNoNeighbours)
   // A beacon that was not sent cannot come back.
   const unsent = lately.map(({ address }) => address)
   const deaf = chosen.filter((each) => !hearing.includes(each) && !unsent.includes(each.address))
+
   const elsewhere = ofElsewhere(evidence, beacon)
   const strangeCount = secure + open + foreign + otherVersion + impostor
   const isHeardElsewhere = elsewhere.length > 0 && relevant.last.elsewhere !== undefined
+
   const found = [
     ...failing,
     ...deaf.map((each) => ofOwnBeaconsMissing(evidence, beacon, each)),
@@ -149,6 +153,7 @@ function ofOwnBeaconsMissing(
   const others = networks[networkOf(chosen)]?.alive ?? 0
   const code = 'own-beacons-missing'
   const seen = `this node does not receive its own beacons to ${chosen.beaconsTo}, port ${port}, on ${nameOf(chosen)}`
+
   if (chosen.family === 'IPv6' && !chosen.broadcasts) {
     return {
       code,
@@ -158,6 +163,7 @@ function ofOwnBeaconsMissing(
       remedy: `use 127.0.0.1 too, or run sudo ip -6 route add local ff02::1 dev ${chosen.name} table local`,
     }
   }
+
   return {
     code,
     severity: others > 0 ? 'warning' : 'problem',
@@ -248,12 +254,14 @@ function ofUnusableBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Findi
   const { security } = evidence
   const { heard, last, port } = beacon
   const found: Finding[] = []
+
   const graded = (kind: BeaconKind, alone: Severity): Severity =>
     severityOf(evidence, beacon, { kind, alone })
   const of = (kind: 'secure' | 'open' | 'foreign' | 'otherVersion' | 'impostor' | 'noise') => {
     const { address = '', msAgo = 0 } = last[kind] ?? {}
     return `the last from ${address}, ${secondsOf(msAgo)} ago`
   }
+
   if (heard.impostor > 0) {
     found.push({
       code: 'duplicate-uuid',
@@ -264,17 +272,20 @@ function ofUnusableBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Findi
         'restart the copy with a state folder of its own, or find the relay, bridge or VPN that repeats broadcasts',
     })
   }
+
   if (heard.secure > 0) {
     const whose = security ? 'another sealed network' : 'a sealed network'
     const seen = `${heard.secure} beacons come from nodes of ${whose}, ${of('secure')}`
     const severity = graded('secure', 'problem')
     found.push(ofOutsider(security ? 'other-key' : 'sealed', { seen, severity }))
   }
+
   if ((heard.open ?? 0) > 0) {
     const seen = `${heard.open} beacons come from nodes that do not encrypt, ${of('open')}`
     const severity = graded('open', 'problem')
     found.push(ofOutsider('open', { seen, severity }))
   }
+
   if (heard.foreign > 0) {
     found.push({
       code: 'foreign-network',
@@ -285,6 +296,7 @@ function ofUnusableBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Findi
         'give both machines addresses of one subnet with the same netmask, or use another interface (interface, --interface)',
     })
   }
+
   if (heard.otherVersion > 0) {
     found.push({
       code: 'other-version',
@@ -295,6 +307,7 @@ function ofUnusableBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Findi
         'check which program runs there: Lyre supports beacons of version 1, as Zyre sends them',
     })
   }
+
   if (heard.noise > 0) {
     found.push({
       code: 'noise',
@@ -304,5 +317,6 @@ function ofUnusableBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Findi
       remedy: 'if there are many, choose another port for all nodes (beaconPort, --port)',
     })
   }
+
   return found
 }

@@ -124,6 +124,7 @@ function ofSkipped(
   const [{ code } = {}] = all
   const seen = `${listOf(all.map(nameOf))} not used: ${reason}`
   const isNeeded = all.some(({ name, address }) => !names.includes(name) && !isLoopback(address))
+
   if (code === 'cannot-listen') {
     return {
       code: 'inbox-failed',
@@ -133,6 +134,7 @@ function ofSkipped(
       remedy: 'choose another mailboxPort (--mailbox-port), or a wider range',
     }
   }
+
   if (!isNeeded) return fine('interface-skipped', seen)
   return {
     code: 'interface-skipped',

@@ -32,11 +32,13 @@ export function ofPeers(evidence: Evidence): Finding[] {
   const unreachable = lost.filter(({ state }) => state !== 'greeted')
   const full = lost.filter((peer) => unreachableCodeOf(peer) === 'files-exhausted')
   const broken = Object.entries(counters).filter(([reason]) => isMalformed(reason))
+
   const found: Finding[] = []
   if (refusing.length > 0) found.push(ofRefusing(refusing))
   if (broken.length > 0) found.push(ofMalformed(broken, lost))
   if (full.length > 0) found.push(ofFiles(full, there.length))
   else if (unreachable.length > 0) found.push(ofUnreachable(unreachable))
+
   // Blame a firewall for one-way peers only if no malformed HELLO or lack of file descriptors explains them.
   if (oneWay.length > 0 && full.length === 0 && broken.length === 0) {
     const [, port = ''] = /:(\d+)$/.exec(endpoint ?? '') ?? []
@@ -48,10 +50,12 @@ export function ofPeers(evidence: Evidence): Finding[] {
       remedy: `choose fixed ports with mailboxPort (--mailbox-port 49152-49160) instead of ${port}, and let them in: ${firewallRemedy(evidence, 'tcp', '49152-49160')}`,
     })
   }
+
   const shared = there.filter(({ connections }) => connections.inbound === connections.outbound)
   // Accepted connections have negative ids, so these peers dialled this node.
   const undialled = shared.filter(({ connections }) => connections.inbound < 0)
   if (undialled.length > 0) found.push(ofOneWay(undialled))
+
   if (reachOf(evidence) === 'machine') found.push(ONLY_LOCAL)
   if (there.length > 0) {
     found.push(
@@ -61,6 +65,7 @@ export function ofPeers(evidence: Evidence): Finding[] {
       ),
     )
   }
+
   return found
 }
 

@@ -22,6 +22,7 @@ export function ofScan(evidence: Evidence): Finding[] {
         remedy: SCAN_REMEDY,
       }
     }
+
     const where = `addresses of ${network} on ${name}`
     if (rounds > 0 || addresses === 0)
       return fine('scan-done', `the scan has reached all ${addresses} ${where}`)

@@ -87,18 +87,22 @@ t.test('arriving lines do not disturb the line being typed', { skip }, async (t)
   keys(typed)
   const rows = 'CHAT> a line of so many words that it\ntakes two rows of this'
   await ends(rows)
+
   for (const said of ['one', 'two']) {
     bob.send({ shout: 'CHAT', content: said })
     await ends(`[CHAT] bob two: ${said}\n${rows}`)
   }
   t.equal(screen.text.split('CHAT> a line').length, 2, 'it is there once')
+
   keys(' terminal\r')
   t.match(await bob.next('shout'), { content: [`${typed} terminal`] })
+
   keys('\x1b[200~one\r\ntwo\n\x1b[201~ bo\t')
   await ends('CHAT> one⏎two bob two')
   keys('\r')
   t.match(await bob.next('shout'), { content: ['one\ntwo bob two '] }, 'a paste is one message')
   await shows('[CHAT] ada: a line of')
+
   keys('\x03')
   t.match(await bob.next('exit'), { cause: 'goodbye' }, 'Ctrl-C says goodbye')
   t.equal(await chat.exited, 0)

@@ -23,6 +23,7 @@ async function startChat(t: Test, options: Options = {}) {
   const leaving = new AbortController()
   let handlers: TerminalHandlers | undefined
   let history: readonly string[] = []
+
   const create = (nick = name) =>
     createLyre({
       interface: '127.0.0.1',
@@ -31,6 +32,7 @@ async function startChat(t: Test, options: Options = {}) {
       name: nick,
       beaconPort,
     })
+
   const exited = runChat(create, {
     groups: ['CHAT'],
     interactive: true,
@@ -52,13 +54,16 @@ async function startChat(t: Test, options: Options = {}) {
       }
     },
   })
+
   t.teardown(async () => {
     leaving.abort()
     await exited
   })
+
   const shows = (part: string) => lines.next(part, (line) => line.includes(part))
   const type = (line: string) => handlers?.line(line)
   await shows('you are in')
+
   return {
     beaconPort,
     lines,
@@ -500,18 +505,21 @@ t.test('an unusable file ends the chat before it joins', async (t) => {
 t.test('only a person sees earlier lines, marked, and without their effects', async (t) => {
   const chat = await startPair(t, { interactive: false })
   const { beaconPort, bob } = chat
+
   bob.lyre.shout('CHAT', '/quit\ncarol\x1b[2J\x07')
   bob.lyre.whisper(bob.lyre.peers()[0]?.uuid ?? '', 'secret')
   await chat.shows('secret')
   chat.type('/whisper bob secret')
   chat.type('/me waves')
   await bob.next('shout')
+
   const others = [
     await startChat(t, { beaconPort, name: 'piped', interactive: false }),
     await startChat(t, { beaconPort, name: 'json', json: true }),
     await startChat(t, { beaconPort, name: 'live', liveOnly: true }),
   ]
   const carol = await startChat(t, { beaconPort, name: 'carol', bell: true })
+
   await carol.shows('* ada remembers 2 earlier lines of CHAT')
   t.match(
     await carol.shows('/quit'),
@@ -519,6 +527,7 @@ t.test('only a person sees earlier lines, marked, and without their effects', as
   )
   t.match(await carol.shows('bob: carol'), / ago\) \[CHAT\] bob: carol\[2J$/)
   await carol.shows(' ago) [CHAT] * ada waves')
+
   t.notMatch(carol.lines.items.join(), /secret/)
   t.notOk(carol.lines.items.includes('\x07'))
   for (const { lines } of others) t.notMatch(lines.items.join(), /waves/)

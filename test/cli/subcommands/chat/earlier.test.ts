@@ -10,6 +10,7 @@ const UUID = 'ab'.repeat(16)
 function createRoom(t: Test) {
   const simulation = new Simulation({ seed: 1 })
   t.teardown(() => simulation.stop())
+
   /** A node that knows nothing of earlier lines. */
   const node = async (name: string, group = 'CHAT') => {
     const lyre = simulation.createLyre({ name })
@@ -17,6 +18,7 @@ function createRoom(t: Test) {
     await lyre.start()
     return lyre
   }
+
   const chat = async (name: string) => {
     const lyre = await node(name)
     const shown: string[] = []
@@ -27,12 +29,14 @@ function createRoom(t: Test) {
         ages.push(...lines.map(({ ageMs }) => ageMs))
       },
     })
+
     const say = (said: string) => {
       lyre.shout('CHAT', said)
       earlier.recordOwn('CHAT', said)
     }
     return { lyre, earlier, shown, ages, say }
   }
+
   /** A node that answers each type of message as it is told, and records the types. */
   const stranger = async (name: string, answers: Record<string, unknown[]>, group = 'CHAT') => {
     const channel = (await node(name, group)).channel('lyre/chat')
@@ -44,10 +48,12 @@ function createRoom(t: Test) {
         channel.send(peer, typeof answer === 'string' ? answer : JSON.stringify(answer))
       }
     })
+
     const send = ({ uuid }: Lyre, type: string) =>
       channel.send(uuid, JSON.stringify({ type, room: 'CHAT' }))
     return { heard, send }
   }
+
   return { simulation, node, chat, stranger, settle: () => simulation.run(3_000) }
 }
 
@@ -59,14 +65,17 @@ t.test('a latecomer gets shouts once, with their ages, also of absent authors', 
   const { simulation, node, chat, settle } = createRoom(t)
   const [ada, zyre] = [await chat('ada'), await node('zyre')]
   await settle()
+
   zyre.shout('CHAT', 'ok')
   zyre.shout('CHAT', 'ok')
   zyre.whisper(ada.lyre.uuid, 'secret')
   await settle()
+
   await simulation.runUntil(zyre.stop())
   ada.say('bye')
   simulation.setWallClock(ada.lyre, -86_400_000)
   await simulation.run(60_000)
+
   const bob = await chat('bob')
   await settle()
   t.same(bob.shown, ['zyre: ok (ada)', 'zyre: ok (ada)', 'ada: bye (ada)'])
@@ -74,6 +83,7 @@ t.test('a latecomer gets shouts once, with their ages, also of absent authors', 
     bob.ages.map((ms) => Math.floor(ms / 2_000) * 2),
     [62, 62, 60],
   )
+
   await simulation.runUntil(ada.lyre.stop())
   const carol = await chat('carol')
   await settle()

@@ -92,6 +92,7 @@ t.test('import and require get mocks, a mock gets its original, and .env is empt
       console.log(pin, a, ...old, process.env.TOKEN, readFileSync('.env').length)`,
     },
   )
+
   const output = launches.map(
     ({ args, cwd, env }) => `${execFileSync(process.execPath, args, { cwd, env })}`,
   )

@@ -13,6 +13,7 @@ async function supervise() {
   const steps: string[] = []
   const exits = new Map<string, (how: string) => void>()
   const timers = new Set<() => void>()
+
   const supervisor = new Supervisor({
     print: (text) => steps.push(text),
     schedule(_, callback) {
@@ -30,8 +31,10 @@ async function supervise() {
       }
     },
   })
+
   await supervisor.replace(LAUNCHES)
   steps.length = 0
+
   return {
     supervisor,
     steps,

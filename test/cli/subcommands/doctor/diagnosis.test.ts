@@ -175,12 +175,14 @@ t.test('WSL and containers are recognised, and blamed if no other machine answer
       remedy: /networkingMode=mirrored.*gossip-connect/,
     },
   ])
+
   const beside = await node({ alone: false })
   t.match(await found(wsl2, 'wsl', { node: beside }), [{ severity: 'warning' }], 'a local peer')
   const peers = beside.peers.map((peer) => ({ ...peer, endpoint: 'tcp://10.1.0.9:49152' }))
   t.match(await found(wsl1, 'wsl', { node: { ...beside, peers } }), [
     { severity: 'note', seen: 'this is WSL 1', remedy: /firewall of Windows/ },
   ])
+
   for (const [kind, has] of [
     ['Docker', { files: { '/.dockerenv': '' } }],
     ['Podman', { files: { '/run/.containerenv': '' } }],
@@ -191,6 +193,7 @@ t.test('WSL and containers are recognised, and blamed if no other machine answer
     const all = await found(machine(has), 'container', { node: await node() })
     t.match(all, [{ severity: 'warning', seen: `this is a container (${kind})` }])
   }
+
   const local = { node: await node({ loopback: true }) }
   t.match(await found(wsl2, 'wsl', local), [{ severity: 'note' }], 'not on loopback')
 })
@@ -277,11 +280,13 @@ t.test('each failure to start is a problem with a remedy', async (t) => {
     [{ what: 'interface', message: 'none at all', code: '' }, 'no-interface', /ip address/],
     [{ what: 'other', message: 'no', code: 'EMFILE' }, 'start-failed', /options/],
   ]
+
   for (const [failure, code, words] of failures) {
     const [first] = await found(machine(), '', { failures: [failure] })
     t.match(first, { code, severity: 'problem' })
     t.match(`${first?.seen} ${first?.why} ${first?.remedy}`, words)
   }
+
   const [failure] = failures[0] ?? []
   const without = { ...(await node()), beacon: null }
   const failed = { failures: failure === undefined ? [] : [failure], node: without }

@@ -37,6 +37,7 @@ t.test('the flags decide when the command ends, and with which code', async (t) 
     [{ expect }, 'a:done b:left b:done', 'ends', 0],
     [{ expect }, 'a:done b:done b:failed', 'ends', 1],
   ]
+
   for (const [goal, fleet, ...wanted] of cases) {
     const { isReached, isLost, isSuccess } = goalStatusOf(fleetOf(fleet), goal)
     const found = [isReached || isLost ? 'ends' : 'waits', isSuccess ? 0 : 1]

@@ -36,6 +36,7 @@ async function begin(t: Test) {
   write(`${project}/app/main.mjs`, PROGRAM, 0o600)
   for (const [name, path] of ownFiles(ROOT))
     write(`${project}/node_modules/lyre/${name}`, fs.readFileSync(path))
+
   const env = {
     PATH: `${FIXTURES}:${process.env.PATH}`,
     HOME: top,
@@ -46,6 +47,7 @@ async function begin(t: Test) {
     LYRE_INSTALL_PROBATION: '1s',
     LYRE_INSTALL_ENV: 'LYRE_INTERFACE=127.0.0.1',
   }
+
   const run = async (command: string, args: readonly string[], input = '') => {
     const child = new Command(spawn(command, args, { cwd: project, env }))
     const lines: string[] = []
@@ -53,11 +55,13 @@ async function begin(t: Test) {
     child.process.stdin?.end(input)
     return { code: await child.exited, text: lines.join(''), errors: child.errors }
   }
+
   const addMachine = (host: string, hostName: string, password?: string): string => {
     const root = `${top}/${host}`
     for (const name of ['usr', 'proc', 'dev', 'tmp', 'run', 'opt', 'var/lib'])
       fs.mkdirSync(`${root}/${name}`, { recursive: true })
     for (const name of ['bin', 'lib', 'lib64']) fs.symlinkSync(`usr/${name}`, `${root}/${name}`)
+
     write(`${root}/home/owner/.nvm/versions/node/v20/bin/node`, '')
     write(`${root}/etc/hostname`, hostName)
     write(
@@ -65,6 +69,7 @@ async function begin(t: Test) {
       'root:x:0:0::/root:/bin/sh\nowner:x:1000:1000::/home/owner:/bin/sh\n',
     )
     write(`${root}/etc/group`, 'root:x:0:\ndialout:x:20:\nowner:x:1000:\n')
+
     for (const name of ['systemctl', 'journalctl', 'sudo'])
       write(`${root}/local/bin/${name}`, fs.readFileSync(`${FIXTURES}/${name}`), 0o755)
     if (password !== undefined) {
@@ -75,6 +80,7 @@ async function begin(t: Test) {
         0o755,
       )
     }
+
     t.teardown(() => {
       const units = fs
         .readdirSync(`${root}/run`)
@@ -83,6 +89,7 @@ async function begin(t: Test) {
     })
     return root
   }
+
   return {
     top,
     project,

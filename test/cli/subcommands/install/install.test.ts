@@ -33,10 +33,12 @@ async function createPlanner(t) {
   const folder = `${newFolder(t)}/app`
   mkdirSync(folder)
   writeFileSync(`${folder}/main.js`, '')
+
   const former = await createNetworkKey()
   const key = await replaceNetworkKey(former, { acceptFormerMs: 60_000 })
   const warnings: string[] = []
   const lines: string[] = []
+
   const plan = (changes: Partial<Findings>, names: readonly string[] = [], flags = {}) => {
     const findings: Findings = {
       hostName: 'pi',
@@ -50,6 +52,7 @@ async function createPlanner(t) {
       packageNames: [],
       ...changes,
     }
+
     const setup = {
       target: { look: async () => findings, missing: async (paths: string[]) => paths },
       app: 'app',
@@ -62,6 +65,7 @@ async function createPlanner(t) {
     }
     return install(setup as unknown as Setup, { key, devices: undefined })
   }
+
   return { folder, plan, warnings, lines }
 }
 
@@ -72,6 +76,7 @@ t.test('a machine is refused with the cause', async (t) => {
     { state: 'planned', name: 'pi' },
     'the key before a rotation is no foreign one',
   )
+
   await t.rejects(plan({ whyVolatile: '/opt is a tmpfs' }), /is a tmpfs.*disable_overlayfs/s)
   t.match(
     await plan({
@@ -80,14 +85,17 @@ t.test('a machine is refused with the cause', async (t) => {
     }),
     { state: 'planned' },
   )
+
   await t.rejects(plan({ isBooted: false }), /systemd does not run/)
   await t.rejects(plan({}, ['pi']), /also called pi/)
   await t.rejects(plan({ settings: { main: ['gone.js'] } }), /has no gone.js.*--main/)
+
   await plan({}, [], { port: 5671, scan: true, mdns: true, ipv6: true })
   t.ok(
     lines.includes('would set LYRE_PORT, LYRE_MDNS, LYRE_SCAN, LYRE_IPV6'),
     'it discovers nodes as this computer does',
   )
+
   const addresses = { mailboxPort: { from: 1, to: 9 }, connect: ['a:1'], gossipConnect: ['b:1'] }
   await plan({ settings: { variables: [['LYRE_CONNECT', 'a:1']] } }, [], addresses)
   t.match(
@@ -95,17 +103,21 @@ t.test('a machine is refused with the cause', async (t) => {
     /^--mailbox-port applies only .* --env LYRE_MAILBOX_PORT=.*\n--gossip-connect applies only .*$/,
     'a flag that it does not get has a warning',
   )
+
   writeFileSync(`${folder}/main.js`, "startLyre({ interface: '127.0.0.1' })")
   await plan({ settings: { variables: [['LYRE_INTERFACE', 'wlan0']] } })
   t.same(warnings, [])
   await plan({})
   t.match(warnings.splice(0), [/main.js has interface.*no other machine/], 'a guess only warns')
+
   writeFileSync(`${folder}/main.js`, "startLyre({\n  // interface: '127.0.0.1',\n})")
   await plan({})
   t.same(warnings, [])
+
   writeFileSync(`${folder}/main.js`, 'createLyre({ networkKey: savedNetworkKey() })')
   await plan({})
   t.same(warnings, [])
+
   writeFileSync(`${folder}/main.js`, "createLyre({ name: 'door' })")
   await plan({})
   t.match(warnings, [/main.js calls createLyre\(\) without a key, so it runs unencrypted/])

@@ -56,6 +56,7 @@ function begin(t: Test, app: string, byHand: readonly string[] = []) {
     fs.mkdirSync(dirname(root + path), { recursive: true })
     fs.writeFileSync(root + path, text)
   }
+
   put('/etc/group', `dialout:x:20:\ngpio:x:21:\nlyre:x:${process.getgid?.()}:\n`)
   for (const path of ['/lyre/package.json', '/lyre/dist/main.js', '/node']) put(path, '{}')
   for (const unit of byHand) {
@@ -71,6 +72,7 @@ function begin(t: Test, app: string, byHand: readonly string[] = []) {
     fs.mkdirSync(root + ENABLED, { recursive: true })
     fs.symlinkSync(`${UNITS}/${file}`, `${root}${ENABLED}/${unit}`)
   }
+
   const machine = new FailingMachine({
     root,
     node: `${root}/node`,
@@ -79,6 +81,7 @@ function begin(t: Test, app: string, byHand: readonly string[] = []) {
     hostName: 'pi',
     run: async () => ({ isOk: true, output: 'running', errors: '' }),
   })
+
   const receive = async (installer: Installer) => {
     const entry = {
       name: 'main.js',
@@ -90,6 +93,7 @@ function begin(t: Test, app: string, byHand: readonly string[] = []) {
     } as const
     await installer.receive([{ entry, content: btoa('new') }])
   }
+
   const install = async (changes: Changes = {}) => {
     const installer = new Installer(machine, app)
     const settings = merge({ main: ['main.js'] }, (await installer.look()).settings, changes)
@@ -98,6 +102,7 @@ function begin(t: Test, app: string, byHand: readonly string[] = []) {
     await installer.install(settings)
     await installer.close()
   }
+
   /** The units that systemd would start at a boot. */
   const starting = () =>
     machine.list(ENABLED).filter((unit) => {
@@ -105,6 +110,7 @@ function begin(t: Test, app: string, byHand: readonly string[] = []) {
       const [, condition = ''] = /^ConditionPathExists=(.*)/m.exec(text ?? '') ?? []
       return unit.endsWith('.service') && text !== undefined && fs.existsSync(root + condition)
     })
+
   return { root, machine, put, receive, install, starting }
 }
 
@@ -187,12 +193,14 @@ t.test('settings stay until a flag changes them', NEEDS_PROC, async (t) => {
       ['B', '2'],
     ],
   })
+
   await install({
     variables: [
       ['A', ''],
       ['C', '3'],
     ],
   })
+
   t.same((await new Installer(machine, 'app').look()).settings, {
     ...named('door'),
     group: 'DOORS',

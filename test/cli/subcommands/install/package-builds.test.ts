@@ -23,6 +23,7 @@ function put(path: string, text: string): void {
 function begin(t: Test, errorsOf = (_line: string): string | false => false) {
   const root = newFolder(t)
   const lines: string[] = []
+
   const run = async (command: string, args: readonly string[]) => {
     lines.push(args.join(' '))
     const errors = command === 'env' && errorsOf(args.join(' '))
@@ -38,8 +39,10 @@ function begin(t: Test, errorsOf = (_line: string): string | false => false) {
     }
     return { isOk: !errors, output: '', errors: errors || '' }
   }
+
   const node = `${root}/nvm/bin/node`
   const machine = new Machine({ root, node, lyre: '', user: 'owner', hostName: 'pi', run })
+
   const build = (names: string[], version = '1.0.0', isOptional = false) => {
     const dependencies = { nan: '2.0.0' }
     const missing = names.map((name) => ({ machine: 0, name, version, dependencies, isOptional }))
@@ -50,6 +53,7 @@ function begin(t: Test, errorsOf = (_line: string): string | false => false) {
       names.map((name) => `${name}@${version}`),
     )
   }
+
   return { root, machine, lines, build, builds: () => nativeTargetOf(machine, 'app').builds }
 }
 

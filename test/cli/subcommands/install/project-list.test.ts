@@ -43,6 +43,7 @@ async function house(t: Test, changes = {}, on = 'laptop') {
   network.admit('barn', { roles: ['barn@door'], nodes: ['gate'] })
   network.admit('a', { roles: ['house@door', 'house@bell', 'barn@door'], nodes: ['lock'] })
   network.admit('b', { roles: ['house@idle'] })
+
   network.giveKey('stranger')
   const witness = network.node('b')
   await witness.start()
@@ -54,10 +55,12 @@ async function house(t: Test, changes = {}, on = 'laptop') {
   const { signal } = new AbortController()
   const context = { lyre, signal, print, warn: print, printJson() {}, output: { ready() {} } }
   const io = { input: new PassThrough(), errors: new PassThrough() }
+
   const install = async (flags, installed) => {
     const run = { project, machines: project.machines, flags, io }
     return finishList(context, run, await prepareList(context, run), installed)
   }
+
   const list = devices(witness)
   return {
     network,

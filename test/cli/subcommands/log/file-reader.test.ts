@@ -63,6 +63,7 @@ t.test('what cannot be read is named, the rest is shown, and the exit code is 1'
       )
     }
   }
+
   const folder = folderOf(t, {})
   mkdirSync(join(folder, 'old'))
   writeFileSync(join(folder, 'old', `${NAME}.ndjson`), lineOf(1))

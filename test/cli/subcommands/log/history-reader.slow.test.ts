@@ -66,6 +66,7 @@ t.test('large records and long captures are read with a small heap', async (t) =
     frames: [9],
     content,
   }
+
   for (const [subcommand, count, lineOf] of [
     ['log', 10_000, (number: number) => recordLine(number, { fields })],
     ['trace', 120_000, (time: number) => ({ time, ...message, sequence: time % 65_536 })],

@@ -27,8 +27,10 @@ t.test('records are shown at once in columns, with a summary at the end', async 
   const { network, kitchen, cellar } = await village(t)
   const log = callCommand(t, ['log', ...network, '--name', 'eye'])
   await log.next('collecting as eye at tcp://127.0.0.1:')
+
   kitchen.say(1)
   await log.next('kitchen   info     text     kitchen 1')
+
   cellar.sender.log(
     entryOf('two\nlines', {
       level: 1,
@@ -41,6 +43,7 @@ t.test('records are shown at once in columns, with a summary at the end', async 
   await log.next(
     'cellar    error    exit     kitchen  [CHAT]  two ⏎ lines  cause=expired  seconds=3  bad=red',
   )
+
   log.process.kill('SIGINT')
   const { code, errors, text } = await ended(log)
   t.equal(code, 0)
@@ -88,18 +91,22 @@ t.test('collected events of all nodes explain an exit', async (t) => {
   const network = ['--interface', '127.0.0.1', '--port', String(beaconPort)]
   const log = callChild(t, ['log', ...network, '--json', '--save', folder])
   await log.next('start')
+
   const kitchen = createNode(t, { name: 'kitchen', beaconPort, log: { level: 'info' } })
   await kitchen.lyre.start()
   await log.heard.next('the first word', ({ record }) => record?.event === 'start')
+
   const pipe = callChild(t, ['pipe', ...network, '--name', 'ada', '--group', 'CHAT'])
   await kitchen.next('join', 'ada')
   kitchen.lyre.log('warning', 'the soup boils over', { degrees: 100 })
   pipe.end()
   await kitchen.next('exit', 'ada')
+
   await kitchen.lyre.stop()
   await log.heard.next('the last word', ({ record }) => record?.event === 'stop')
   log.kill('SIGTERM')
   t.equal(await log.exited, 0)
+
   const { lines } = await lyre(['log', 'query', folder, '--json'])
   const told = lines.map((line) => JSON.parse(line))
   const story = told
@@ -108,6 +115,7 @@ t.test('collected events of all nodes explain an exit', async (t) => {
   // A busy machine logs more events.
   const life = story.filter((event) => event !== 'late' && event !== 'status')
   t.same(life, ['start', 'text', 'stop'])
+
   const { text } = await lyre(['log', 'stats', folder, '--json'])
   t.match(JSON.parse(text).nodes, [
     { name: 'kitchen', events: { enter: 2, join: 1, exit: 1 }, exits: { goodbye: 1 }, lost: 0 },
@@ -118,6 +126,7 @@ t.test('each verb logs to a collector if a flag or variable says so', async (t) 
   const node = await network()
   const log = callChild(t, ['log', ...node, '--json', '--name', 'eye', '--log-level', 'info'])
   await log.next('start')
+
   // Records of one node may come before earlier records of another.
   const came = (name: string, event: string, text = '') =>
     log.heard.until(`${event} of ${name}`, () =>
@@ -127,13 +136,16 @@ t.test('each verb logs to a collector if a flag or variable says so', async (t) 
       ),
     )
   await came('eye', 'start')
+
   const { child: ada } = await startPipe(t, node, 'ada', '--log-level', 'info', '--group', 'CHAT')
   await came('ada', 'start')
   await came('ada', 'enter', 'eye')
+
   const variables = { LYRE_LOG_LEVEL: 'warning' }
   const ben = callCommand(t, ['pipe', ...node, '--name', 'ben'], { variables })
   await came('ada', 'enter', 'ben')
   await came('eye', 'enter', 'ben')
+
   ada.end()
   await came('ada', 'stop')
   t.equal(await ada.exited, 0)
@@ -145,10 +157,12 @@ t.test('each verb logs to a collector if a flag or variable says so', async (t) 
     )
     return exits.length === 2
   })
+
   log.kill('SIGTERM')
   const { nodes, refused, counters } = await log.next('stop')
   t.same([refused.malformed, refused.foreign, counters], [0, 0, {}])
   t.equal(await log.exited, 0)
+
   const counts = (nodes as { name: string; records: number }[]).map(({ name, records }) => {
     return `${name} ${records}`
   })
@@ -159,10 +173,12 @@ t.test('each verb logs to a collector if a flag or variable says so', async (t) 
     counts.sort(),
     ['ada', 'ben', 'eye'].map((name) => `${name} ${shown(name).length}`),
   )
+
   const levels = log.heard.items
     .filter(({ node }) => node?.name === 'ben')
     .map(({ record }) => record.level)
   t.notOk(levels.includes('info'), 'ben was told to tell warnings alone')
+
   const wrong = await lyre(['pipe', ...node, '--log-level', 'loud'])
   t.equal(wrong.code, 2)
   const alsoWrong = await lyre(['pipe', ...node], { variables: { LYRE_LOG_LEVEL: 'loud' } })
@@ -249,6 +265,7 @@ function past(t: Test): string {
 t.test('log query finds saved records', async (t) => {
   const folder = past(t)
   const time = (minutes: number) => new Date(EPOCH + 60_000 * minutes).toISOString()
+
   for (const [args, wanted] of [
     [[], ['enter', 'text', 'exit', 'enter', 'text', 'gap', 'text', 'restart', 'text']],
     [
@@ -277,11 +294,13 @@ t.test('log query finds saved records', async (t) => {
     const types = told.map((line) => (line.event === 'record' ? line.record.event : line.event))
     t.same({ code, errors, types }, { code: 0, errors: '', types: wanted }, args.join(' '))
   }
+
   // The flag --log-level belongs to nodes, not to queries.
   const variables = { LYRE_LOG_COLLECT_LEVEL: 'error', LYRE_LOG_LEVEL: 'off' }
   const own = { ...variables, LYRE_LOG_NODE: 'attic,kitchen' }
   const errors = await lyre(['log', 'query', '--json', folder], { variables: own })
   t.equal(errors.lines.length, 2, 'by variables, too')
+
   const { text } = await lyre(['log', 'query', folder])
   t.match(text, /^2023-11-1\d \d\d:\d\d:20\.000 {2}kitchen {3}info {5}enter {4}fedcba$/m)
   t.match(text, /kitchen: its clock is 3\.0 s behind/)
@@ -309,6 +328,7 @@ t.test('log stats sums up saved records', async (t) => {
     },
     { name: 'cellar', records: 1, lost: 0, restarts: 0, flaps: 0, exits: {}, roundTrips: null },
   ])
+
   t.match((await lyre(['log', 'stats', folder])).text, /^NAME.*\ncellar .*\nkitchen /)
   const words = await lyre(['log', 'stats', folder, '--node', 'kitchen'])
   t.match(words.text, /^NAME +NODE +FROM +TO +RECORDS +PER S +MOST +ERRORS +WARNINGS +LOST/)
@@ -325,6 +345,7 @@ t.test('a node with a new uuid and the same id counts as restarted', async (t) =
   const as = (digit: string) => ({
     node: { uuid: digit.repeat(32), name: 'bob', address: '127.0.0.1' },
   })
+
   const lines = [
     recordLine(1, start('one'), as('1')),
     recordLine(2, {}, as('1')),
@@ -340,12 +361,14 @@ t.test('a node with a new uuid and the same id counts as restarted', async (t) =
   ]
   const text = lines.map((line) => `${JSON.stringify(line)}\n`).join('')
   writeFileSync(join(folder, '00000001-20231114T221320Z.ndjson'), text)
+
   const json = await lyre(['log', 'stats', folder, '--json'])
   t.match(JSON.parse(json.text).nodes, [
     { id: '1'.repeat(32), records: 7, restarts: 2, events: { start: 3, join: 1 } },
     { id: '3'.repeat(32), records: 1, restarts: 0 },
     { id: '5'.repeat(32), records: 1, restarts: 0 },
   ])
+
   const few = await lyre(['log', 'stats', folder, '--json', '--level', 'warning'])
   t.match(JSON.parse(few.text).nodes, [{ id: '2'.repeat(32), records: 2, restarts: 2 }])
 })

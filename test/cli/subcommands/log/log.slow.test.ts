@@ -22,6 +22,7 @@ t.test('a collector killed under load loses only a part of its last line', async
   const { network, kitchen, cellar } = await village(t)
   const folder = newFolder(t)
   const args = ['log', ...network, '--save', folder, '--rotate-size', '4k', '--json']
+
   let isOver = false
   // At most as many records of each level as the ring holds until the next collector connects.
   const load = (async () => {
@@ -33,21 +34,25 @@ t.test('a collector killed under load loses only a part of its last line', async
       await new Promise((resolve) => setTimeout(resolve, 5))
     }
   })()
+
   for (const count of [300, 600, 900]) {
     const log = startChild(t, MAIN, args)
     await eventually('it has saved much', () => log.heard.items.length > count)
     log.kill('SIGKILL')
     await log.exited
+
     const saved = new Set(savedIn(t, folder).map((line) => JSON.stringify(line)))
     const shown = log.heard.items.filter(({ event }) => event === 'record')
     const lost = shown.filter((line) => !saved.has(JSON.stringify(line)))
     t.ok(shown.length > count / 2)
     t.same(lost, [], 'what was shown was saved')
   }
+
   isOver = true
   await load
   kitchen.say(1)
   cellar.say(1)
+
   const last = callChild(t, args)
   const counts = [kitchen, cellar].map(({ sender }) => sender.diagnostics().records)
   await eventually('all is there', () => {
@@ -59,6 +64,7 @@ t.test('a collector killed under load loses only a part of its last line', async
   last.kill('SIGTERM')
   t.equal(await last.exited, 0)
   t.ok(readdirSync(folder).length > 5, 'in many files')
+
   const { code, lines, errors } = await lyre(['log', 'query', folder, '--json'])
   t.equal(code, 0)
   t.equal(errors, '')

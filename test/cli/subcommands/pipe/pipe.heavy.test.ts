@@ -87,6 +87,7 @@ t.test('two programs find each other and talk', async (t) => {
 t.test('a bad line is answered by an error that quotes it', async (t) => {
   const node = callCommand(t, ['pipe', ...LOOPBACK, '--port', String(await freePort())])
   await node.next('"event":"start"')
+
   for (const [line, message] of [
     ['{', /not JSON/],
     ['"join"', /a command is a JSON object/],
@@ -117,14 +118,17 @@ t.test('a bad line is answered by an error that quotes it', async (t) => {
     const quoted = line.length > 200 ? `${line.slice(0, 200)}…` : line
     t.equal(error.line, quoted)
   }
+
   const foreign = { message: /not UTF-8/, line: '"\ufffd"' }
   node.process.stdin?.write(Uint8Array.of(0x22, 0xff, 0x22, 0x0a))
   t.match(JSON.parse(await node.next('"event":"error"')), foreign)
+
   node.process.stdin?.write(
     Buffer.concat([Buffer.of(0xff), Buffer.from('x'.repeat(300)), Buffer.of(0x0a)]),
   )
   const long = { line: `\ufffd${'x'.repeat(199)}…` }
   t.match(JSON.parse(await node.next('"event":"error"')), long)
+
   node.type('')
   node.type('{"join":"A"}\r')
   node.type('{"diagnostics":true}')
@@ -197,6 +201,7 @@ t.test('waitForPeers delays the next commands until the peers are there', async 
   const { simulation, nodes } = await startNodes(t, { name: 'ada', group: 'CHAT' })
   const heard: string[] = []
   nodes[0]?.on('shout', ({ content }) => heard.push(text(content)))
+
   const input = [
     { waitForPeers: 1, group: 'CHAT' },
     { shout: 'CHAT', content: 'hello' },
@@ -206,8 +211,10 @@ t.test('waitForPeers delays the next commands until the peers are there', async 
   ]
     .map((command) => `${JSON.stringify(command)}\n`)
     .join('')
+
   const { code, lines } = await lyre(['pipe'], { simulation, input })
   t.equal(code, 0)
+
   const replies = lines
     .map((line) => JSON.parse(line))
     .filter(({ reply, event }) => {
@@ -230,8 +237,10 @@ t.test('a slow reader misses events and is told how many', async (t) => {
   const bob = await startPipe(t, port, '--name', 'bob')
   await bob.next('join')
   await slow.next('"event":"enter"')
+
   slow.process.stdout?.pause()
   t.teardown(() => slow.process.stdout?.resume())
+
   const count = 16_000
   let diagnostics: Line
   // Each wait has a time limit, so it covers only a little work, and no backlog remains for the stop.
@@ -242,12 +251,14 @@ t.test('a slow reader misses events and is told how many', async (t) => {
     diagnostics = (await reply(bob, 'diagnostics')).diagnostics
   }
   t.match(diagnostics.peers, [{ state: 'entered' }], 'the peer of the slow reader is alive')
+
   bob.send({ stop: true })
   t.equal(await bob.exited, 0)
   slow.process.stdout?.resume()
   await slow.next('"event":"overrun"')
   slow.end()
   t.equal(await slow.exited, 0)
+
   const lines: Line[] = slow.lines.items.map((line) => JSON.parse(line))
   const heard = lines.filter(({ event }) => event === 'shout').length
   const missed = lines.reduce((sum, line) => sum + (line.event === 'overrun' ? line.count : 0), 0)

@@ -21,6 +21,7 @@ const LAMP = defineService('lamp')
 async function start(t) {
   const { simulation, nodes } = await startNodes(t, { name: 'pipe' }, { name: 'ada' })
   const [lyre, ada] = nodes
+
   const signals = []
   serve(ada, defineService('store'), {
     echo: (...args) => args,
@@ -32,6 +33,7 @@ async function start(t) {
       yield* [1, 2n]
     },
   })
+
   const program = { isReading: true, lines: [] }
   const replies = new MemoryLimit(1e6)
   const write = (line, room) => {
@@ -41,6 +43,7 @@ async function start(t) {
   }
   lyre.on('warning', ({ code, text }) => program.lines.push({ event: 'warning', code, text }))
   const session = new PipeSession(lyre, { replies, write }, new AbortController().signal)
+
   /** @returns the lines that follow the commands. */
   const send = async (...commands) => {
     for (const command of commands) {
@@ -51,6 +54,7 @@ async function start(t) {
     await simulation.run(500)
     return program.lines.splice(0)
   }
+
   return { simulation, ada, signals, session, program, replies, send }
 }
 
@@ -133,6 +137,7 @@ t.test('the program answers with a result, an error or a stream', async (t) => {
   const lamp = use(ada, LAMP)
   await send({ serve: 'lamp', methods: ['set', 'level'] })
   t.same(servers(ada)[0].methods, { lamp: ['level', 'set'] })
+
   const answers = [lamp.set(true, Uint8Array.of(1)), lamp.set(), lamp.level(), lamp.level()]
   const collected = Promise.all(answers.map(collect))
   t.match(await send(), [
@@ -146,6 +151,7 @@ t.test('the program answers with a result, an error or a stream', async (t) => {
     },
     ...[2, 3, 4].map((id) => ({ id })),
   ])
+
   const lines = await send(
     { answer: 3, value: 1, done: false },
     { answer: 2, error: { code: 'EIO', message: 'broken' } },
@@ -163,6 +169,7 @@ t.test('the program answers with a result, an error or a stream', async (t) => {
     'answer 3',
     'answer 4',
   ])
+
   await send({ withdraw: 'lamp' })
   t.same(servers(ada), [])
 })
@@ -351,6 +358,7 @@ t.test('a program begins and ends a problem of its own', async (t) => {
 t.test('a program reads, watches and changes a map, and each command has a reply', async (t) => {
   const { simulation, send } = await start(t)
   t.match(await send({ mapGet: 'doors' }), [{ reply: 'mapGet', error: { code: 'no-holder' } }])
+
   const door = simulation.createLyre({ name: 'door', state: '/state' })
   const map = await simulation.runUntil(openMap(door, 'doors'))
   const bytes = { base64: '/w==' }
@@ -364,6 +372,7 @@ t.test('a program reads, watches and changes a map, and each command has a reply
     { mapDelete: 'doors', key: '*' },
     { mapClose: 'doors' },
   )
+
   t.match(lines, [
     { reply: 'mapWatch', holders: ['door'] },
     { event: 'map', map: 'doors', key: 'card/1', value: bytes, writer: 'pipe' },
@@ -377,6 +386,7 @@ t.test('a program reads, watches and changes a map, and each command has a reply
     { reply: 'mapClose' },
   ])
   t.equal(map.get('limit'), null)
+
   await send({ mapGet: 'doors' })
   await simulation.runUntil(door.stop())
   await simulation.run(1_000)

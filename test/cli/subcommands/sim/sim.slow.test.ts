@@ -97,14 +97,17 @@ t.test('a run ends with a verdict that depends only on the seed', async (t) => {
     sim(t, ...SMALL),
     sim(t, ...SMALL, '--seed', '8', '--json'),
   ])
+
   t.same([words.code, json.code, drawn.code], [0, 0, 0])
   t.equal(words.errors, '', 'no bar where there is no terminal')
   t.match(words.text, 'seed 7, 3 nodes, book, wire, 00:00:30 of virtual time')
   t.match(words.text, 'PASSED  no invariant broke')
   t.match(words.text, `digest  ${json.json.digest}`)
   t.not(other.json.digest, json.json.digest)
+
   const [, seed] = /seed (\d+), 3 nodes/.exec(drawn.text) ?? []
   t.ok(Number(seed) >= 0, 'a seed that was drawn is told')
+
   t.match(json.json, {
     verdict: 'passed',
     seed: 7,
@@ -128,11 +131,13 @@ t.test('--log saves the records of the nodes, and log query reads them', async (
     sim(t, ...base),
     sim(t, ...SMALL, '--seeds', '1..2', '--log', logs),
   ])
+
   t.same([saved.code, level.code, none.code], [0, 0, 0], saved.errors)
   t.equal(level.json.digest, saved.json.digest, 'whether it is saved or not')
   t.not(none.json.digest, saved.json.digest, 'a node more is another run')
   t.match([many.code, many.errors], [2, /--seeds cannot be used with --log,/])
   t.equal(readdirSync(logs).length, 1, 'of two runs that are the same, one is saved')
+
   const asked = (subcommand: string, ...args: readonly string[]) =>
     endOf(callCommand(t, ['log', subcommand, logs, ...args]))
   const [query, stats] = await Promise.all([
@@ -144,6 +149,7 @@ t.test('--log saves the records of the nodes, and log query reads them', async (
   for (const { event, node, record } of starts) {
     t.match([event, node.name, record.event], ['record', /^seat-[0-2]$/, 'start'])
   }
+
   const { nodes } = stats.json
   t.ok(nodes.length >= 3 && nodes.every(({ lost }: { lost: number }) => lost === 0))
 })
@@ -199,9 +205,11 @@ t.test('each option changes the run', async (t) => {
     sim(t, ...base, '--until', '10s'),
     sim(t, ...base, '--until', '00:00:12.5'),
   ])
+
   t.same(new Set(ends.map(({ code }) => code)), new Set([0]))
   const digests = ends.map(({ json }) => json.digest)
   t.equal(new Set(digests).size, ends.length, 'all of them are other runs')
+
   const [first, nodes, hours, workload, , , fidelity, until, instant] = ends
   t.equal(nodes?.json.nodes, 4)
   t.ok(hours?.json.virtualSeconds >= 66)
@@ -252,6 +260,7 @@ t.test('a failure can be repeated from its line and from its file', async (t) =>
   t.equal(failure.finding.invariant, failure.invariant)
   t.equal(failure.plan.calmMs, 10)
   t.ok(existsSync(failure.repro))
+
   const words = wordsOf(failure.replay)
   const again = newFolder(t)
   const [line, file, spoken] = await Promise.all([
@@ -266,9 +275,11 @@ t.test('a failure can be repeated from its line and from its file', async (t) =>
   t.equal(readdirSync(again).length, 1, 'a run leaves a file, a file leaves none')
   t.equal(file.json.same, true)
   t.match(file.json.replay, `sim replay ${failure.repro}`)
+
   const { json: small } = await sim(t, 'replay', failure.repro, '--shrunk', '--json')
   t.same([small.same, small.digest], [true, failure.shrunk.digest], 'the file has a smaller run')
   t.equal(failure.shrunk.runs, 3)
+
   t.equal(spoken.code, 1)
   t.match(spoken.text, new RegExp(`^FAILED {2}${failure.invariant} at 00:`, 'm'))
   for (const part of ['  expected  ', '  seen      ', '  faults.loss=', '  calmMs=10']) {
@@ -295,12 +306,14 @@ t.test('the verdicts do not depend on --jobs', async (t) => {
     sim(t, ...args, '--json', '--jobs', '1'),
     sim(t, ...args, '--json', '--jobs', '3'),
   ])
+
   const verdicts = ({ lines }: End) =>
     lines
       .slice(0, -1)
       .map((line) => JSON.parse(line))
       .sort((left, right) => left.seed - right.seed)
       .map(({ seed, verdict, digest, invariant }) => [seed, verdict, digest, invariant])
+
   t.equal(one.code, 1)
   t.equal(verdicts(one).length, 4)
   t.same(verdicts(one), verdicts(two))
@@ -308,6 +321,7 @@ t.test('the verdicts do not depend on --jobs', async (t) => {
   t.match(one.json, { verdict: 'failed', seeds: [3, 6], nodes: 4, of: 4, ran: 4, twice: 1 })
   t.equal(one.json.passed + one.json.failed.length, 4)
   t.ok(one.json.passed > 0)
+
   const words = await sim(t, ...args)
   t.equal(words.code, 1)
   t.equal(words.lines.filter((line) => /^FAILED {2}seed/.test(line)).length, one.json.failed.length)
@@ -400,6 +414,7 @@ t.test('the progress bar fits the terminal and is removed at the end', async (t)
 t.test('wrong usage ends with 2 and advice', async (t) => {
   const file = join(newFolder(t), 'repro.json')
   writeFileSync(file, '{"plan":{"seed":1}}')
+
   const wrong = [
     [['--sed', '1'], /unknown option '--sed'\n\(Did you mean --seed\?\)\nTry lyre sim --help/],
     [['--seed', '-1'], /argument missing|integer from 0/],
@@ -429,6 +444,7 @@ t.test('wrong usage ends with 2 and advice', async (t) => {
     [['replay', file, '--seed', '1'], /unknown option '--seed'/],
     [['frobnicate'], /too many arguments|unknown command/],
   ] as const
+
   for (const [args, message] of wrong) {
     const { code, errors } = await endOf(callCommand(t, ['sim', ...args]))
     t.equal(code, 2, args.join(' '))

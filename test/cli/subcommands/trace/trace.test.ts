@@ -116,6 +116,7 @@ t.test('live traffic is drawn, saved and shown again', async (t) => {
   const ada = createNode(t, { name: 'ada', beaconPort })
   ada.lyre.join('CHAT')
   await ada.lyre.start()
+
   const file = `${t.testdir()}/live.ndjson`
   const command = await start(t, beaconPort, '--save', file, '--content', '3')
   await ada.next('join', 'eye')
@@ -124,16 +125,19 @@ t.test('live traffic is drawn, saved and shown again', async (t) => {
     await command.next('shout #'),
     /\| {2,}shout #\d+ {2}\[CHAT\] {2}16 bytes {2}c-1 {2}"hel"$/,
   )
+
   command.process.kill('SIGINT')
   t.equal(await command.exited, 0)
   const lines = readFileSync(file, 'utf8').trimEnd().split('\n')
   t.equal(lines[0], HEAD.replace('256', '3'))
+
   const shown = callCommand(t, ['trace', 'show', file, '--peer', 'ada'])
   t.equal(await shown.exited, 0)
   const said = shown.lines.items.join('\n')
   for (const part of [/hello #1 .* as eye/, /hello #1 .* as ada/, /"hel"/, /goodbye #/]) {
     t.match(said, part)
   }
+
   const again = await start(t, beaconPort, '--save', file)
   t.equal(await again.exited, 2, 'a capture is not written over')
   t.match(again.errors, /EEXIST/)

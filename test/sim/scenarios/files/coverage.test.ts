@@ -30,9 +30,11 @@ t.test('c8 reports the lines of the program that did not run, and no package', a
       }`,
     'node_modules/dry/index.js': 'exports.dry = () => {}',
   })
+
   const cwd = dirname(scenario)
   const args = [C8, '--reporter=json', process.execPath, LYRE, 'sim', scenario, '--seed', '1']
   execFileSync(process.execPath, args, { cwd, env: { PATH: process.env.PATH } })
+
   const report = JSON.parse(readFileSync(join(cwd, 'coverage/coverage-final.json'), 'utf8'))
   const files = Object.fromEntries(
     Object.entries(report).map(([path, { s }]) => [basename(path), s]),

@@ -92,6 +92,7 @@ t.test(
       'old.cjs': "console.log(require('./blink.cjs')(), require('node:child_process').exec())",
       ...{ 'probe.mjs': 'no JavaScript', 'blink.cjs': '', 'parts/a.mjs': '' },
     }
+
     class Gpio {
       #level = 1
       constructor(pin) {
@@ -101,6 +102,7 @@ t.test(
         return this.#level
       }
     }
+
     const modules = {
       './probe.mjs': { default: () => 20, unit: '%' },
       './blink.cjs': () => () => 'blinks',
@@ -108,6 +110,7 @@ t.test(
       'node:child_process': { exec: () => 'ran' },
       onoff: { Gpio },
     }
+
     t.same(await printedBy(t, files, { modules, args: ['a'] }), ['blinks ran', '20 % 1 5 ran ada'])
   },
 )

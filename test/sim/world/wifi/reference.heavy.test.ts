@@ -17,6 +17,7 @@ async function measure(row: Row) {
     wifi: { standard, basicRateMbps, aggregateBytesMax },
   })
   const { simulation } = stations
+
   const periodMs = 1_000 / (row.sendsPerSecondPerStation ?? 1)
   const repeat = (
     act: () => void,
@@ -26,6 +27,7 @@ async function measure(row: Row) {
       act()
       repeat(act, (periodMs * simulation.random.between(9_500, 10_500)) / 10_000)
     })
+
   let bytes = 0
   let delaysMs: number[] = []
   for (let index = 0; index < row.stations; index++) {
@@ -41,6 +43,7 @@ async function measure(row: Row) {
         bytes += count
       })
     }
+
     const writes: (() => void)[] = []
     for (let step = 1; step <= (row.receiversPerSender ?? 0); step++) {
       const sentAt: number[] = []
@@ -56,10 +59,12 @@ async function measure(row: Row) {
       for (const write of writes) write()
     })
   }
+
   await simulation.run(WARM_UP_MS)
   simulation.airtime({ reset: true })
   bytes = 0
   delaysMs = []
+
   await simulation.run(1_000 * row.measuredSeconds)
   return {
     ...simulation.airtime(),

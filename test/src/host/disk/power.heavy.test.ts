@@ -61,17 +61,20 @@ t.test('a node keeps its identity, counts on, and gets its folder again', async 
         })
         state.prepare()
         if (!host.isOn()) return
+
         const { identity } = state.diagnostics()
         const isKept =
           state.id === (known.id ?? state.id) && identity.incarnation > known.incarnation
         if (!isKept || identity.problems.length > 0) faults.push({ cutAt, known, identity })
         known = identity
       })
+
       wasCut ||= !host.isOn()
       simulation.cutPower('pi')
     }
     return wasCut
   })
+
   t.same(faults, [])
 })
 
@@ -111,9 +114,11 @@ t.test('a key file has the old or the new key, and the new one once it is saved'
       simulation.disk('pi').writeFile('/etc/key', old.format())
       const host = boot(simulation, cutAt)
       if (isLinked) await simulation.runUntil(host.disk.link('/etc/key', '/etc/second'))
+
       untilCut(host, () => writeKeyFile(host.storage, '/etc/key', next))
       const allowed = host.isOn() ? [next] : [old, next]
       const wasCut = !host.isOn()
+
       simulation.cutPower('pi')
       try {
         const found = readKeyFile(boot(simulation), '/etc/key').format()
@@ -123,6 +128,7 @@ t.test('a key file has the old or the new key, and the new one once it is saved'
       }
       return wasCut
     })
+
     t.same(
       faults,
       [],

@@ -183,18 +183,22 @@ t.test('without /proc, a lock from before the last boot does not hold the folder
       return read(path, options)
     },
   })
+
   const path = t.testdir({})
   const lock = join(path, 'lyre.lock')
   const folder = systemStorage.folder(path)
   const busy = /in use by process \d+.*remove .*lyre\.lock if the folder is a copy/
+
   const release = folder.claim()
   t.throws(() => folder.claim(), busy)
   const [pid, , boot, program] = read(lock, 'utf8').split(' ')
   release()
+
   for (const offsetMs of [-60_000, 60_000]) {
     writeFileSync(lock, `${pid}  ${Number(boot) + offsetMs} ${program}`)
     folder.claim()()
   }
+
   writeFileSync(lock, `${pid} `)
   t.throws(() => folder.claim(), busy, 'a lock with only a number')
   utimesSync(lock, 1, 1)

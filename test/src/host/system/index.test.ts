@@ -180,6 +180,7 @@ t.test('gather() does not wait for slow turns', async (t) => {
   const spin = (ms: number) => {
     for (const end = now() + ms; now() < end; );
   }
+
   const turnsOf = (ms: number) =>
     new Promise<number>((resolve) => {
       let isOver = false
@@ -190,6 +191,7 @@ t.test('gather() does not wait for slow turns', async (t) => {
         spin(ms)
         setImmediate(turn)
       }
+
       turnCount = 0
       gather(
         () => {
@@ -200,6 +202,7 @@ t.test('gather() does not wait for slow turns', async (t) => {
       )
       setImmediate(turn)
     })
+
   for (let round = 0; round < 50; round++) await turnsOf(0)
   for (let round = 0; round < 50; round++) {
     const count = await turnsOf(1)

@@ -28,11 +28,13 @@ async function opened(t: Test) {
     { receive: (packet) => heard.add(packet), fail: (error) => failures.push(error) },
   )
   t.teardown(() => socket.close())
+
   const raw = createSocket({ type: 'udp4', reuseAddr: true }).bind(port)
   t.teardown(() => void raw.close())
   await once(raw, 'listening')
   raw.addMembership('224.0.0.251', LOOPBACK)
   raw.setMulticastInterface(LOOPBACK)
+
   const seen = new Heard<string>()
   raw.on('message', (octets) => seen.add(toHex(octets)))
   const say = (bytes: Uint8Array) =>
@@ -42,6 +44,7 @@ async function opened(t: Test) {
     await say(fromHex(`0063${HEADER.slice(4)}${QUESTION}`))
     await heard.next('the last', ({ id }) => id === 0x63)
   }
+
   return { socket, port, heard, failures, seen, say, last }
 }
 
@@ -65,6 +68,7 @@ t.test('packets are written as in RFC 1035', async (t) => {
   const name = 'k._zre._tcp.local'
   const label = '016b045f7a7265045f746370056c6f63616c00'
   const host = '0161056c6f63616c00'
+
   for (const [packet, hex] of [
     [
       { ...nothing, type: 'query', questions: [{ name: '_zre._tcp.local', type: 'PTR' }] },
@@ -137,11 +141,13 @@ t.test('malformed and unrelated packets are ignored', async (t) => {
     `045f7a7265056c6f63616c00${type}000100000000${(data.length / 2).toString(16).padStart(4, '0')}${data}`
   const response = (records: string, count = '0001') =>
     fromHex(`00008400000000000000${count}${records}`)
+
   for (let size = 0; size < announcement.length; size++) {
     await say(announcement.subarray(0, size))
     // A socket buffers a few hundred packets.
     if (size % 64 === 0) await last()
   }
+
   for (const octets of [
     fromHex(`${HEADER}055f68747470045f746370056c6f63616c00000c0001`),
     fromHex(`00000800${HEADER.slice(8)}${QUESTION}`),
@@ -161,6 +167,7 @@ t.test('malformed and unrelated packets are ignored', async (t) => {
     await say(octets)
   }
   await last()
+
   t.ok(
     heard.items.every(({ id }) => id === 0x63),
     JSON.stringify(heard.items),

@@ -22,10 +22,12 @@ async function begin(t: Test, fidelity: 'wire' | 'message' = 'wire') {
   const simulation = new Simulation({ seed: 1, fidelity })
   t.teardown(() => simulation.stop())
   const network = await simulatedDevices(simulation)
+
   const at = (machine: string) => ({
     host: simulation.createHost({ machine }),
     createLyre: (options = {}) => simulation.createLyre(options, { machine }),
   })
+
   const pair = async (
     machine: string,
     owner: Partial<PairingOptions>,
@@ -37,6 +39,7 @@ async function begin(t: Test, fidelity: 'wire' | 'message' = 'wire') {
       Promise.allSettled([pairing.done, pairAt(at(machine), pairing.code, newcomer)]),
     )
   }
+
   const invite = async (count: number, machines: readonly string[]) => {
     await createInvitationAt(at('laptop').host, FILE, { networkKey: KEY, count, roles: ['sensor'] })
     for (const machine of machines)
@@ -49,6 +52,7 @@ async function begin(t: Test, fidelity: 'wire' | 'message' = 'wire') {
     devices(network.node('laptop'))
       .list()
       .devices.map(({ name }) => name)
+
   return { simulation, network, at, pair, invite, accept, admit, listed }
 }
 

@@ -235,12 +235,14 @@ t.test('after a stolen laptop has revoked everybody, the recovery key restores t
   const { simulation, network, id: oldCard, start, node } = await begin(t)
   network.admit('reader', { replace: true })
   const [thief, door, reader] = await start(node('laptop'), node('door'), node('reader'))
+
   for (const name of ['door', 'reader'])
     devices(thief)
       .revoke(name)
       .catch(() => {})
   await simulation.run(15_000)
   t.same(namesOf(door), [])
+
   network.giveKey('new')
   const place = {
     host: network.hostOf('new'),
@@ -249,6 +251,7 @@ t.test('after a stolen laptop has revoked everybody, the recovery key restores t
   const options = { networkKey: network.keyPathOf('new'), name: 'laptop', without: ['laptop'] }
   const mistyped = network.recoveryKey.replace(/^./, (digit) => (digit === 'A' ? 'B' : 'A'))
   await t.rejects(openRecoveryAt(place, { ...options, recoveryKey: mistyped }), /typing mistake/)
+
   const recovery = await simulation.runUntil(
     openRecoveryAt(place, { ...options, recoveryKey: network.recoveryKey.toLowerCase() }),
   )
@@ -264,6 +267,7 @@ t.test('after a stolen laptop has revoked everybody, the recovery key restores t
       'replacement reader',
     ],
   )
+
   const drop = recovery.changes.filter(({ kind }) => kind === 'revocation').map(({ id }) => id)
   t.match(await simulation.runUntil(recovery.commit({ drop })), { saved: ['door', 'reader'] })
   await simulation.runUntil(recovery.close())

@@ -80,6 +80,7 @@ async function play(seed: number, field: Field): Promise<string[]> {
   const network = await simulatedDevices(simulation)
   for (const name of [...PIS, ...VISITORS]) network.admit(name)
   for (const name of ['desktop', 'new']) network.giveKey(name)
+
   const nodes = new Map<string, Lyre>()
   const boot = (name: string) =>
     simulation.runUntil((nodes.set(name, network.node(name)).get(name) as Lyre).start())
@@ -89,13 +90,16 @@ async function play(seed: number, field: Field): Promise<string[]> {
     visitor: (name) => ({ name, networkKey: KEY }),
     visit: (lyre) => visit(simulation, lyre),
   })
+
   for (const name of [...PIS, 'laptop']) await boot(name)
   await recover(simulation, network, 'desktop')
   await boot('desktop')
+
   const backups = new Map(PIS.map((name) => [name, simulation.disk(name).snapshot()]))
   const confirmed: string[] = []
   const rules = new Rules()
   const isStolen = random.chance(0.6)
+
   for (let step = 0; step < 14; step++) {
     const [pi, owner] = [random.pick(PIS), random.pick(['laptop', 'desktop'])]
     const list = devices(nodes.get(owner) as Lyre)
@@ -109,6 +113,7 @@ async function play(seed: number, field: Field): Promise<string[]> {
       'cut',
       'restore',
     ])
+
     const stays = owner === 'desktop' || !isStolen
     if (action === 'revoke')
       list.revoke(pi).then(
@@ -129,6 +134,7 @@ async function play(seed: number, field: Field): Promise<string[]> {
     }
     await simulation.run(random.pick([0, 5, 300, 4_000]))
   }
+
   if (isStolen) {
     // A partition may hide all devices.
     await recover(simulation, network, 'new', ['laptop']).catch(async () => {
@@ -137,8 +143,10 @@ async function play(seed: number, field: Field): Promise<string[]> {
     })
     await boot('new')
   }
+
   simulation.heal()
   field.calm()
+
   // Nodes that have refused each other dial at least once a minute.
   let wrong = ['nothing was checked']
   for (let waitedMs = 0; wrong.length > 0 && waitedMs < 120_000; waitedMs += 4_000) {
@@ -147,6 +155,7 @@ async function play(seed: number, field: Field): Promise<string[]> {
     // A recovery drops the changes that it has not met.
     if (!isStolen) wrong.push(...rules.faultsIn(devices(nodes.get('desktop') as Lyre)))
   }
+
   await simulation.stop()
   return wrong
 }

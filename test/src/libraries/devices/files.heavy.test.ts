@@ -66,9 +66,11 @@ async function afterRevocation(t: Test) {
     await simulation.run(3_000)
     return node
   }
+
   const nodes = []
   for (const name of ['laptop', 'door', 'gate', 'lamp', 'bell', 'horn'])
     nodes.push(await boot(name))
+
   const before = simulation.disk('door').paths()
   await simulation.runUntil(devices(nodes[0]).revoke('reader'))
   for (const node of nodes) await simulation.runUntil(node.stop())
@@ -76,6 +78,7 @@ async function afterRevocation(t: Test) {
     .disk('door')
     .paths()
     .filter((path) => !before.includes(path))
+
   const remove = (path: string) =>
     simulation.runUntil(Promise.resolve(network.hostOf('door').disk?.rm(path, { recursive: true })))
   const damage = (paths: string[], name = 'door') => {

@@ -28,11 +28,13 @@ t.test('a device key, its list, an invitation and a recovery key of version 1 op
     roles: [{ name: 'door', rules: [{ right: 'serve', pattern: 'door' }] }, { name: 'everyone' }],
     revoked: [{ name: 'lost' }],
   })
+
   const ciphers = await systemHost.ciphers()
   const device = OwnDevice.find(systemHost, findKey(systemHost, networkKey), undefined) as OwnDevice
   device.prepare(ciphers)
   const { entries, network } = device.list
   t.ok([...entries.values()].every((entry) => isGenuine(device.notary, entry)))
+
   t.match(readInvitation(systemHost, join(folder, 'invitation')), {
     network,
     count: 50,

@@ -164,11 +164,13 @@ t.test('wrong messages are ignored', async (t) => {
   const channel = eve.channel('automerge/notes')
   await Promise.all([ada.lyre.start(), eve.start()])
   await simulation.run(2_000)
+
   const messages: unknown[] = []
   const [adapter] = ada.repo.networkSubsystem.adapters
   adapter?.on('message', (message) => messages.push(message))
   const says = (head: object) => channel.shout([JSON.stringify(head), 'data'])
   const sync = { type: 'sync', senderId: 'eve', targetId: 'ada' }
+
   channel.shout(['', '', ''])
   says(sync)
   for (const senderId of [undefined, 7, 'ada', '__proto__'])
@@ -176,6 +178,7 @@ t.test('wrong messages are ignored', async (t) => {
   says({ type: 'arrive', senderId: 'eve' })
   await simulation.run(100)
   t.same(ada.repo.peers, [])
+
   says({ type: 'arrive', senderId: 'eve', peerMetadata: {} })
   for (const head of ['{', 'null', '7', '[]', '']) channel.shout([head, ''])
   says({ ...sync, senderId: 'bob' })
@@ -189,9 +192,11 @@ t.test('wrong messages are ignored', async (t) => {
     says({ ...sync, type: 'remote-heads-changed', newHeads })
   }
   says({ ...sync, type: 'remote-subscription-change', add: 7 })
+
   await simulation.run(100)
   t.same(ada.repo.peers, ['eve'])
   t.same(messages, [])
+
   says({ ...sync, type: 'remote-subscription-change', add: ['a'] })
   await simulation.run(100)
   t.match(messages, [{ type: 'remote-subscription-change', add: ['a'] }])

@@ -51,11 +51,13 @@ for (const fidelity of FIDELITIES) {
     const [ada, bob] = createAuthors(t, simulation, 'ada', 'bob') as [Author, Author]
     const told: boolean[] = []
     ada.provider.on('synced', ({ synced }) => told.push(synced))
+
     write(ada, 'before the start')
     await Promise.all([ada.lyre.start(), bob.lyre.start()])
     t.notOk(ada.provider.synced)
     await simulation.run(2_000)
     t.equal(textOf(bob), 'before the start')
+
     for (let count = 0; count < 200; count++) {
       write(count % 2 ? ada : bob, String(count % 10), count % 7)
       if (count % 10 === 0) await simulation.run(1)
@@ -63,11 +65,13 @@ for (const fidelity of FIDELITIES) {
     await simulation.run(1_000)
     t.equal(textOf(ada), textOf(bob))
     t.equal(textOf(ada).length, 216)
+
     const [eve] = createAuthors(t, simulation, 'eve') as [Author]
     await eve.lyre.start()
     await simulation.run(2_000)
     t.equal(textOf(eve), textOf(ada))
     t.ok(eve.provider.synced)
+
     for (const { lyre } of [eve, bob]) await Promise.all([lyre.stop(), simulation.run(2_000)])
     t.same(told, [true, false])
     t.same(
@@ -168,15 +172,18 @@ t.test('a large document arrives over a slow link, and nobody is dropped', async
   write(ada, 'x'.repeat(5_000_000))
   const exits: string[] = []
   for (const { lyre } of [ada, bob]) lyre.on('exit', ({ cause }) => exits.push(cause))
+
   simulation.setLinks({ bandwidthBytes: 1_000_000 })
   await Promise.all([ada.lyre.start(), bob.lyre.start()])
   await simulation.run(2_000)
   t.equal(textOf(bob), '', 'it is on its way')
+
   for (let count = 0; count < 500; count++) {
     write(ada, 'y'.repeat(10_000))
     ada.provider.awareness.setLocalStateField('name', `ada ${count}`)
     await simulation.run(5)
   }
+
   await simulation.run(60_000)
   t.equal(textOf(bob).length, 10_000_000)
   t.ok(textOf(bob) === textOf(ada))
@@ -227,6 +234,7 @@ t.test('wrong messages are ignored', async (t) => {
   await Promise.all([ada.lyre, bob.lyre, eve].map((lyre) => lyre.start()))
   write(ada, 'soup')
   await simulation.run(2_000)
+
   const random = simulation.random.fork('wrong messages')
   const update = encodeStateAsUpdate(ada.doc)
   channel.shout(['', '', ''])
@@ -239,6 +247,7 @@ t.test('wrong messages are ignored', async (t) => {
     if (count % 100 === 0) channel.shout(random.pick([[], ['x'], ['', '', ''], 'xyz']))
     if (count % 50 === 0) await simulation.run(10)
   }
+
   eve.channel('yjs/notes').close()
   write(bob, 'hot ')
   await simulation.run(2_000)
@@ -314,9 +323,11 @@ t.test('a provider connects and disconnects with the events of y-websocket', asy
   provider.on('sync', (isSynced) => told.push(isSynced))
   provider.on('connection-close', () => told.push('close'))
   const state = () => [provider.shouldConnect, provider.wsconnecting, provider.wsconnected]
+
   write(ada, 'soup')
   await simulation.run(1_000)
   t.same([textOf(bob), ...state()], ['', false, false, false])
+
   provider.awareness.setLocalStateField('name', 'bob')
   provider.connect()
   provider.connect()
@@ -324,17 +335,21 @@ t.test('a provider connects and disconnects with the events of y-websocket', asy
   await simulation.run(1_000)
   t.same([textOf(bob), namesSeenBy(ada), ...state()], ['soup', ['bob'], true, false, true])
   t.same(told.splice(0), ['connecting', 'connected', true])
+
   provider.disconnect()
   write(bob, 'hot ')
   await simulation.run(1_000)
   t.same([textOf(ada), namesSeenBy(ada)], ['soup', []])
   t.same(told.splice(0), [false, 'close', 'disconnected'])
+
   provider.connect()
   await simulation.run(1_000)
   t.same([textOf(ada), namesSeenBy(ada)], ['hot soup', ['bob']])
+
   ada.provider.destroy()
   await simulation.run(1_000)
   t.same(told.slice(3), [false, 'close', 'disconnected', 'connecting'])
+
   provider.destroy()
   t.same(provider.eventNames(), [])
   t.throws(() => provider.connect(), { name: 'UsageError', message: /closed/ })

@@ -22,6 +22,7 @@ for (const fidelity of FIDELITIES) {
     await playInField(t, chooseSeeds(5), async (seed, field) => {
       const simulation = new Simulation({ seed, fidelity })
       const random = simulation.random.fork('documents')
+
       const providers: YjsProvider[] = []
       const share = (lyre: Lyre, index: number) => {
         providers[index]?.close()
@@ -31,6 +32,7 @@ for (const fidelity of FIDELITIES) {
         simulation.createLyre({ name: `${index}` }),
       )
       nodes.forEach(share)
+
       const visitors: YjsProvider[] = []
       field.begin(simulation, {
         machines: simulation.nodes.map(({ machine }) => machine),
@@ -45,6 +47,7 @@ for (const fidelity of FIDELITIES) {
           return true
         },
       })
+
       await Promise.all(nodes.map((node) => node.start()))
       for (let round = 0; round < 20; round++) {
         for (let count = 0; count < 10; count++) {
@@ -57,17 +60,20 @@ for (const fidelity of FIDELITIES) {
         }
         await disturb(simulation, random, nodes, share)
       }
+
       simulation.heal()
       field.calm()
       await simulation.run(90_000)
       const texts = providers.map(({ doc }) => doc.getText('text').toString())
       assert.notEqual(texts[0], '')
       assert.deepEqual(texts, Array(5).fill(texts[0]))
+
       field.reconnect()
       await simulation.run(60_000)
       const cursors = providers.map(({ awareness }) => [...awareness.getStates().keys()].sort())
       const members = providers.map(({ awareness }) => awareness.clientID).sort()
       assert.deepEqual(cursors, Array(5).fill(members))
+
       for (const provider of [...providers, ...visitors]) provider.close()
       await simulation.stop()
     })

@@ -41,6 +41,7 @@ async function faultyMember({ farm, network }) {
   const [seen, offered] = [[], new Map()]
   const sendTo = (peer, message) =>
     channel.send(peer, splitMessage(encodeFeedMessage(message), 65_536)[0])
+
   const hello = { type: 'hello', isReader: true, isKeeper: false, partBytesMax: 65_536 }
   channel.on('enter', ({ peer }) => sendTo(peer, hello))
   channel.on('message', ({ peer, content }) => {
@@ -48,6 +49,7 @@ async function faultyMember({ farm, network }) {
     if (message.type === 'have') seen.push(...message.logs)
     const log = message.type === 'want' && message.from === 1 && offered.get(message.log)
     if (!log) return
+
     const entries = [1, 2, 3].map(() => ({ value: Uint8Array.of(48), isJson: true }))
     const age = { ms: 0, isExact: true }
     const batch = {
@@ -61,8 +63,10 @@ async function faultyMember({ farm, network }) {
     const batches = [{ ...batch, writer: log.writer }]
     sendTo(peer, { type: 'batch', id: message.id, heldMs: 0, batches })
   })
+
   await farm.until(lyre.start())
   await farm.until(() => seen.length > 0)
+
   const send = (message) => {
     for (const peer of channel.peers()) sendTo(peer, message)
   }
@@ -73,6 +77,7 @@ async function faultyMember({ farm, network }) {
     offered.set(log.id, log)
     send({ type: 'have', logs: [log], removed: [] })
   }
+
   return {
     send,
     offer,
@@ -89,12 +94,14 @@ t.test('feeds.md 9.2, 9.3: no member writes as another, or hides its entries', a
   await door.append(1)
   const faulty = await faultyMember(world)
   await farm.run(2_000)
+
   faulty.offer({})
   faulty.offer({ id: '1'.repeat(16), origin: '1'.repeat(16), isOwn: false })
   faulty.offer({ id: '2'.repeat(16), origin: '2'.repeat(16) })
   await farm.run(1_000)
   await door.appendEach([2, 3])
   await farm.run(1_000)
+
   const lines = Buffer.from(farm.disk('logger').readFile('/saved/00000001.ndjson')).toString()
   const saved = lines
     .trim()
@@ -115,6 +122,7 @@ t.test('feeds.md 9.4: no member confirms or forgets for another reader', async (
   const reader = readerKeyOf('valve', valve.lyre.stableId)
   await valve.stop()
   const id = await panel.append('open', { to: 'valve' })
+
   const { send, origin, branchPositions } = await faultyMember(world)
   const ack = { reader, name: 'valve', origin, branchPositions }
   const forgotten = { ...ack, origin: '0'.repeat(16), branchPositions: [], isForgotten: true }
@@ -129,6 +137,7 @@ t.test('feeds.md 9.4: no member confirms or forgets for another reader', async (
   ]) {
     send({ type: 'done', isRelayed, ack: each })
   }
+
   const delivery = panel.feed.delivered(id, { timeoutMs: 1_000 })
   await t.rejects(farm.until(delivery), { name: 'TimeoutError' })
   t.match(

@@ -151,9 +151,11 @@ t.test('nonsense and floods of a peer are counted, and the feed goes on', async 
   const channel = faulty.channel('lyre/feeds/farm')
   await faulty.start()
   await farm.until(() => channel.peers().length === 1)
+
   const send = (message) => channel.shout(splitMessage(encodeFeedMessage(message), 65_536))
   send({ type: 'hello', isReader: true, isKeeper: true, partBytesMax: 0 })
   channel.shout(Uint8Array.of(3, 2, 255))
+
   const ranges = [{ first: 1, last: 9 }]
   for (let round = 0; round < 33; round++) {
     const logs = numbers(1, 64).map((index) => {
@@ -172,6 +174,7 @@ t.test('nonsense and floods of a peer are counted, and the feed goes on', async 
     })
     send({ type: 'have', logs, removed: [] })
   }
+
   await (await farm.open('sensor')).append('real')
   await logger.has(1)
   t.ok(metric(logger.lyre, 'lyre_feed_refused_total') > 1)

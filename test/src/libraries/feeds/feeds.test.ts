@@ -200,6 +200,7 @@ t.test('wrong arguments are named', async (t) => {
   const farm = new Farm()
   const { lyre, feed } = await farm.open('sensor')
   const plain = (options) => farm.simulation.createLyre(options)
+
   for (const [promise, message] of [
     [() => openFeed('farm'), /is a node from startLyre/],
     [() => openFeed(lyre, ''), /name of a feed/],

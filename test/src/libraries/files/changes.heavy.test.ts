@@ -111,6 +111,7 @@ t.test('the latest version counts, also if the clock of its publisher is behind'
   const [ada, bob] = nodes as [Lyre, Lyre]
   const disk = new MemoryDisk({ '/a': Uint8Array.of(1) })
   await simulation.runUntil(new Share(disk, ada, { group: 'G', paths: ['/a'] }).open())
+
   const offersOf = (lyre: Lyre, to: string) => {
     const seen: Offer[] = []
     const store = new MemoryDisk()
@@ -120,9 +121,11 @@ t.test('the latest version counts, also if the clock of its publisher is behind'
     })
     return { seen, store }
   }
+
   const { store } = offersOf(bob, '/in')
   await simulation.runUntil(() => store.files.has('/in/a'))
   await Promise.all([ada.stop(), simulation.run(3_000)])
+
   // The same machine after a restart.
   const again = simulation.createLyre({ name: 'ada' })
   again.clock.wall = () => 1

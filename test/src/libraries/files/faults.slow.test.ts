@@ -47,6 +47,7 @@ class Run {
       }
       this.#add(lyre, index)
     }
+
     field.begin(simulation, {
       machines: simulation.nodes.map(({ machine }) => machine),
       stormMs: STORM_MS,
@@ -55,10 +56,12 @@ class Run {
     for (let count = 0; count < 8; count++) {
       simulation.schedule(this.#random.between(3_000, STORM_MS), () => this.#harm())
     }
+
     await simulation.run(STORM_MS)
     simulation.heal()
     field.calm()
     await simulation.run(CALM_MS)
+
     for (const [index, lyre] of this.#nodes.entries()) {
       const disk = simulation.disk(lyre)
       const paths = disk.paths().filter((path) => !path.endsWith('.files'))
@@ -70,6 +73,7 @@ class Run {
         }
       }
     }
+
     await simulation.stop()
   }
 
@@ -103,6 +107,7 @@ class Run {
     const lyre = this.#nodes[index] as Lyre
     const disk = simulation.disk(lyre)
     if (simulation.node(lyre).state !== 'running') return
+
     const ms = random.between(10, 30_000)
     switch (random.below(5)) {
       case 0:

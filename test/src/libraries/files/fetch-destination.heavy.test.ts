@@ -40,6 +40,7 @@ async function fetch(disk, tree, { manifest: more = {}, ...options } = {}) {
     }
   }
   manifest.hashes = Buffer.concat(pieces.map(disk.hash))
+
   const destination = new Destination(disk, {
     ...{ folder: '/in', series: 'a'.repeat(32), id: '1'.repeat(64), manifest },
     ...{ signal: new AbortController().signal, retryWhileFull: (act) => act(), onCheck: () => {} },
@@ -47,6 +48,7 @@ async function fetch(disk, tree, { manifest: more = {}, ...options } = {}) {
     checkOrder: () => {},
     ...options,
   })
+
   try {
     await destination.check()
     const needless = await destination.begin()
@@ -148,21 +150,25 @@ t.test('after a power cut, no file is torn and no entry looks foreign', async (t
   for (let [cutAt, isCut] = [1, true]; isCut; cutAt += CUT_STEP) {
     const disk = new MemoryDisk({}, cutAt)
     await fetch(disk, ONE)
+
     let count = 0
     isCut = await new Promise((resolve) => {
       // The calls of a dead process never settle.
       disk.onCall = () => (++count < cutAt ? undefined : new Promise(() => resolve(true)))
       fetch(disk, TWO, { delete: true }).then(() => resolve(false))
     })
+
     await new Promise(setImmediate)
     disk.volume.cutPower()
     disk.onCall = () => {}
     if (!isCut) expectTree(t, disk, TWO)
+
     const named = Object.entries(treeIn(disk)).filter(([name]) => !/\.part$|^\.lyre/.test(name))
     const torn = named.filter(([name, line]) => {
       const text = line.split(' ')[1]
       return !lines.has(text) || (text === '' && name !== 'app/none')
     })
+
     await fetch(disk, three, { delete: true })
     const [found, wanted] = [treeIn(disk), withFolders(three)].map((one) =>
       Object.entries(one).sort(),
@@ -328,6 +334,7 @@ t.test('a bulk writer takes the usual files of many, and the disk takes the rest
     await syncAll(paths)
     for (const path of paths) synced.add(path)
   }
+
   const writer = {
     async create(path, { content, mode, seconds }) {
       if (path.includes('refused')) return false
@@ -346,8 +353,10 @@ t.test('a bulk writer takes the usual files of many, and the disk takes the rest
     close: async () => void log.push('close'),
   }
   bulkWritersOf.set(disk.disk, async () => writer)
+
   await fetch(disk, { old: '644 one' })
   t.same(log, [], 'few files need none')
+
   const tree = { old: '644 two', refused: '644 a', taken: '644 a', closed: '200 a', none: '644 ' }
   for (let name = 0; name < 500; name++) tree[name] = `640 ${name}`
   t.same(await failuresOf(fetch(disk, tree)), { taken: 'something else is in the way' })

@@ -94,17 +94,21 @@ t.test('nothing is written if a file is in the way or the offer is too large', a
     { name: 'photos/b', bytes: 3 },
     { name: 'same', bytes: 4 },
   ])
+
   await t.rejects(offer.fetch({ to: join(folder, 'to') }), /other files .*: photos\/a\. /)
   await t.rejects(
     offer.fetch({ to: join(folder, 'new'), bytesMax: 11 }),
     /12 bytes, .* limit is 11/,
   )
+
   await t.test('a link does not count as a folder', NEEDS_LINKS, async (t) => {
     symlinkSync(join(folder, 'outside'), join(folder, 'outside', 'photos'))
     await t.rejects(offer.fetch({ to: join(folder, 'outside') }), /these names: photos\./)
   })
+
   t.same(readdirSync(folder).sort(), ['outside', 'photos', 'same', 'to'])
   t.same(readdirSync(join(folder, 'to/photos')), ['a'])
+
   await offer.fetch({ to: join(folder, 'to'), overwrite: true })
   t.equal(readFileSync(join(folder, 'to/photos/a'), 'utf8'), 'their')
 })

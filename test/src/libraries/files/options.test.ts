@@ -11,11 +11,13 @@ t.test('each function warns of an unknown option, and does its work', async (t) 
   simulation.disk(bob).writeFile('/b', 'b')
   await simulation.runUntil(publish(ada, 'G', ['/a']))
   const offer = await simulation.runUntil(new Promise((found) => offers(bob, 'G', found)))
+
   const warnings = []
   bob.on('warning', ({ code, text }) => {
     const isOffered = bob.ownValues().some(({ group }) => group === 'H')
     warnings.push({ code, text: text.split(';')[0], isOffered })
   })
+
   const calls = {
     list: (options) => offer.list(options),
     read: (options) => offer.read('a', options).next(),
@@ -23,6 +25,7 @@ t.test('each function warns of an unknown option, and does its work', async (t) 
     updates: (options) => updates(bob, 'U', { to: '/opt', ...options }).close(),
     publish: (options) => publish(bob, options.excludes ? 'H' : 'I', ['/b'], options),
   }
+
   for (const [name, call] of Object.entries(calls)) {
     for (const options of [{}, { excludes: ['b'] }]) await simulation.runUntil(call(options))
     await simulation.run(100)
@@ -44,6 +47,7 @@ async function startOffer(t, options) {
 t.test('publish() and fetch() read getters, and call methods with their this', async (t) => {
   // Each function warns of the getters for the other one.
   t.capture(console, 'warn', () => {})
+
   class Options {
     #calls = 0
     get exclude() {
@@ -59,10 +63,12 @@ t.test('publish() and fetch() read getters, and call methods with their this', a
       this.#calls++
     }
   }
+
   const { simulation, ada, offer } = await startOffer(t, new Options())
   const options = new Options()
   t.same(await simulation.runUntil(offer.fetch(options)), [{ path: '/in/app/main', bytes: 4 }])
   t.ok(options.calls > 0)
+
   const controller = new AbortController()
   controller.abort()
   await t.rejects(simulation.runUntil(publish(ada, 'H', ['/app'], controller)), {

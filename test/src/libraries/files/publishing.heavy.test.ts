@@ -17,6 +17,7 @@ async function start(t, files) {
   const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
   const [ada, bob] = nodes
   for (const path of files) simulation.disk(ada).writeFile(path, path)
+
   const calls = { looks: 0, watchers: 0 }
   const disk = {
     ...ada.disk,
@@ -33,10 +34,12 @@ async function start(t, files) {
       }
     },
   }
+
   const seen = []
   const warnings = []
   ada.on('warning', ({ text }) => warnings.push(text))
   offers(bob, 'G', (offer) => seen.push(offer))
+
   const run = (promise) => simulation.runUntil(promise)
   const share = async (options = {}) => {
     const made = new Share(createStore(disk, sha256), ada, {
@@ -47,12 +50,14 @@ async function start(t, files) {
     await run(made.open())
     return made
   }
+
   let taken = 0
   /** The manifest of the next version, which has to come in this time. */
   const next = async (timeoutMs = 3_000) => {
     await simulation.runUntil(() => seen.length > taken, { timeoutMs })
     return run(internalsOf(seen[taken++]).manifest(undefined))
   }
+
   return { simulation, ada, bob, disk, calls, seen, warnings, run, share, next }
 }
 
@@ -213,6 +218,7 @@ for (const [how, write] of Object.entries({
     ])
     await share()
     await next()
+
     let count = 0
     const writeFor = async (ms) => {
       for (let done = 0; done < ms; done += 500) {
@@ -220,15 +226,19 @@ for (const [how, write] of Object.entries({
         await simulation.run(500)
       }
     }
+
     await writeFor(10_000)
     t.same((await next()).leftOut, [{ name: 'app/log', reason: 'it changes all the time' }])
     t.same(warnings, ['app: left out app/log (it changes all the time)'])
+
     await run(disk.writeFile('/app/a', ''))
     await writeFor(3_000)
     t.equal((await next(1)).files[0].name, 'app/a')
+
     calls.looks = 0
     await writeFor(3_000)
     t.ok(calls.looks < MANY.length, 'it causes no look at all entries')
+
     await writeFor(70_000)
     t.equal(seen.length, 3)
     t.same((await next()).leftOut, [])

@@ -50,6 +50,7 @@ t.test('a machine without rights passes a release on, and nobody can change it',
   await fleet.wait(fleet.deploy(builder, 'one'))
   await fleet.wait(pi1.stop())
   const pi2 = await fleet.follow('pi2')
+
   const { key, value } = seen.findLast(({ value }) => value.release)
   const staged = seen.find(({ value }) => value.hidden).value.hidden
   const forgeries = [
@@ -62,6 +63,7 @@ t.test('a machine without rights passes a release on, and nobody can change it',
     { ...value, name: 'other' },
     { ...staged, release: value.release, source: true, turn: [pi2.uuid] },
   ]
+
   await fleet.simulation.run(2_000)
   for (const [index, forgery] of forgeries.entries()) {
     say(key, JSON.parse(JSON.stringify(forgery)))
@@ -69,9 +71,11 @@ t.test('a machine without rights passes a release on, and nobody can change it',
     t.same(listOffers(pi2), [], `forgery ${index}`)
   }
   t.match(fleet.warnings.join('\n'), /pi2 forbidden shop\/app of builder .* no device has signed/)
+
   say(`lyre/files/${'0'.repeat(32)}/G`, value)
   await fleet.simulation.run(500)
   t.same(listOffers(pi2), [], 'another series')
+
   await fleet.follow('pi1')
   await fleet.until('pi2', 'one')
 })
@@ -87,11 +91,13 @@ for (const [title, aheadMs] of [
     const [thief, { seen, say }] = [await fleet.start('thief'), await fleet.record()]
     await fleet.wait(fleet.deploy(laptop, 'one'))
     const { key, value } = seen.findLast(({ value }) => value.release)
+
     simulation.setWallClock(thief, aheadMs)
     await fleet.wait(fleet.deploy(thief, 'stolen'))
     const isTaken = await fleet.wait(fleet.deploy(laptop, 'two', { waitMs: 5_000 })).catch(() => {})
     if (!isTaken) t.match(fleet.warnings.join('\n'), /too high to exceed.*revoke thief/)
     else await fleet.wait(fleet.deploy(thief, 'stolen again'))
+
     await fleet.change(laptop, (list) => list.revoke('thief'))
     const { length } = fleet.tried
     say(key, { ...value, source: true })
@@ -99,6 +105,7 @@ for (const [title, aheadMs] of [
     await simulation.run(15_000)
     t.same(fleet.tried.slice(length), [], 'it stays, and does not spread')
     t.match(problemOf(pi1, 'update-unfinished'), /lost the right update. Publish shop\/app again/)
+
     const builder = await fleet.start('builder')
     simulation.setWallClock(builder, isTaken ? 0 : -1e9)
     await fleet.wait(fleet.deploy(builder, 'three'))
@@ -162,6 +169,7 @@ t.test('a member that claims to be a machine steers no rollout of named machines
   const { seen, say, lyre } = await fleet.record()
   await fleet.wait(fleet.deploy(builder, 'one'))
   await fleet.wait(fleet.deploy(builder, 'two'))
+
   const { key, value } = seen.findLast(({ value }) => value.release)
   const bad = { id: 'a'.repeat(64), at: 2 ** 53 - 1, files: 1, bytes: 1, pieces: 1 }
   const claim = (more) =>
@@ -176,11 +184,13 @@ t.test('a member that claims to be a machine steers no rollout of named machines
     const { mark } = value?.hidden?.release ?? {}
     if (mark) claim({ answer: { mark, state }, stop: { ...bad, mark, reason: 'no' } })
   })
+
   claim({})
   const back = await fleet.wait(fleet.back(builder, { expect: ['pi1', 'pi2'] })).catch((e) => e)
   t.same([fleet.read('pi1'), fleet.read('pi2'), back.rollout.data], ['one', 'one', []])
   t.match(back.message, /failed on reader/, 'it can stop only the rest, under its own name')
   t.ok(seen.at(-1).value.hidden.at < 2 ** 51)
+
   state = 'done'
   const { length } = fleet.tried
   await t.rejects(fleet.wait(fleet.deploy(builder, 'broken', { expect: ['pi1', 'pi2'] })))

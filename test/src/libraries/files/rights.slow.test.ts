@@ -30,12 +30,14 @@ async function play(seed: number, field: Field): Promise<string[]> {
   const { simulation, network } = fleet
   const random = new Random(seed)
   const wrong: string[] = []
+
   network.allow('key-only', 'join', '')
   network.giveKey('old')
   for (const name of VISITORS) network.admit(name)
   const [laptop, builder] = [await fleet.start('laptop'), await fleet.start('builder')]
   const [thief, old] = [await fleet.start('thief'), await fleet.start('old')]
   const reader = await fleet.record()
+
   const follow = (machine) =>
     fleet.follow(machine.name, {}, ({ state }) => {
       const text = fleet.read(machine.name) ?? ''
@@ -44,10 +46,12 @@ async function play(seed: number, field: Field): Promise<string[]> {
       if (isWrong) wrong.push(`${machine.name} runs "${text}" after honest ${machine.highest}`)
       if (state === 'done' && number > machine.highest) machine.highest = number
     })
+
   const machines = ['pi1', 'pi2'].map((name) => ({ name, highest: 0, lyre: laptop, backups: [] }))
   for (const machine of machines) machine.lyre = await follow(machine)
   simulation.setWallClock(thief, random.pick([0, 1e15, 2 ** 52 - 2e12, 6e15]))
   for (const lyre of [old, reader.lyre]) simulation.setWallClock(lyre, 1e13)
+
   let [count, isBusy, isRevoked] = [0, false, false]
   const deploy = (lyre, text: string) => fleet.deploy(lyre, text, { waitMs: 5_000 })
   const deployNext = () => deploy(random.pick([laptop, builder]), `honest ${++count}`)
@@ -55,6 +59,7 @@ async function play(seed: number, field: Field): Promise<string[]> {
     if (!isRevoked) await fleet.change(laptop, (list) => list.revoke('thief'))
     isRevoked = true
   }
+
   const cutPower = async (restores: boolean) => {
     const machine = random.pick(machines)
     const disk = simulation.disk(machine.name)
@@ -67,6 +72,7 @@ async function play(seed: number, field: Field): Promise<string[]> {
     }
     machine.lyre = await follow(machine)
   }
+
   const honest = () => {
     if (isBusy) return
     isBusy = true
@@ -75,10 +81,12 @@ async function play(seed: number, field: Field): Promise<string[]> {
     }
     deployNext().then(end, end)
   }
+
   const replay = () => {
     const { key, value } = random.pick(reader.seen)
     reader.say(key, value.hidden ? value : { ...value, source: true, at: 2 ** 50 })
   }
+
   const steps = [
     ...[honest, honest, honest, replay, replay, replay],
     ...[() => cutPower(false), () => cutPower(true), revoke],
@@ -87,12 +95,14 @@ async function play(seed: number, field: Field): Promise<string[]> {
     () => fleet.share(old, 'unsigned'),
     () => fleet.share(reader.lyre, 'not allowed', APP),
   ]
+
   await fleet.wait(deployNext())
   addFaults(fleet, field)
   for (let step = 0; step < STEPS; step++) {
     await random.pick(steps)()
     await simulation.run(random.pick([50, 2_100, 2_300, 6_000]))
   }
+
   field.calm()
   await revoke()
   await fleet.wait(() => !isBusy)
@@ -100,6 +110,7 @@ async function play(seed: number, field: Field): Promise<string[]> {
   // With its replays, the reader may look like a further machine that lacks the version.
   const end = await fleet.wait(deployNext()).catch(({ message }) => message)
   if (machines.some(({ name }) => fleet.read(name) !== `honest ${count}`)) wrong.push(end)
+
   await simulation.stop()
   return wrong
 }

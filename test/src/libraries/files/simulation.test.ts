@@ -13,17 +13,21 @@ async function send(seed) {
   const ada = simulation.createLyre({}, { machine: 'ada' })
   await ada.start()
   await simulation.runUntil(publish(ada, 'G', ['/app']))
+
   const fetch = (lyre, onProgress) =>
     new Promise((resolve) => {
       offers(lyre, 'G', (offer) => resolve(offer.fetch({ to: '/in', onProgress })))
       lyre.start()
     })
+
   const bob = simulation.createLyre({}, { machine: 'bob' })
   let bytes = 0
   fetch(bob, (progress) => (bytes = progress.bytes))
   await simulation.runUntil(() => bytes > 1_000_000)
+
   simulation.crash(bob)
   await simulation.runUntil(fetch(simulation.restart(bob)))
+
   const disk = simulation.disk('bob')
   const isWhole = Buffer.compare(disk.readFile('/in/app/large'), large) === 0
   await simulation.stop()

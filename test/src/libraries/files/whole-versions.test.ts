@@ -84,6 +84,7 @@ t.test('a version that only an earlier Lyre passes on waits for its publisher', 
 t.test('only its publisher brings an earlier version back into a plain folder', async (t) => {
   const fleet = await createFleet()
   const { simulation, networkKey, ada } = fleet
+
   const fetch = async (options = {}) => {
     const lyre = simulation.createLyre({ networkKey }, { machine: 'shelf' })
     await lyre.start()
@@ -93,14 +94,17 @@ t.test('only its publisher brings an earlier version back into a plain folder', 
     await simulation.runUntil(fetching).finally(() => simulation.runUntil(lyre.stop()))
     return lyre
   }
+
   await fleet.offer({ 'app/main': 'one' })
   const stale = await fetch({ to: '/other' })
   await fleet.offer({ 'app/main': 'two', 'app/new': 'new' })
   await fetch()
+
   await simulation.runUntil(ada.stop())
   await stale.start()
   await t.rejects(fetch(), /\/opt has a later version/)
   t.same(['app/main', 'app/new'].map(fleet.read), ['two', 'new'])
+
   await fleet.offer('/1')
   await ada.start()
   await fetch()

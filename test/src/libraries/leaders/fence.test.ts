@@ -65,8 +65,10 @@ t.test('if it may warn, a fence on a read-only card goes on refusing former term
   const options = { ifUnsaved: 'warn' }
   const warnings = []
   pump.on('warning', (warning) => warning.code === 'state-unwritten' || warnings.push(warning))
+
   const first = await elect()
   await pass(first)
+
   simulation.disk(pump).isReadOnly = true
   const second = await elect()
   await pass(second, pump, options)
@@ -75,11 +77,13 @@ t.test('if it may warn, a fence on a read-only card goes on refusing former term
   await t.rejects(pass(second), { code: 'EROFS' }, 'other calls still need the disk')
   t.match(warnings, [{ code: 'vote-unsaved', text: /cannot save term 2 of role.*EROFS/ }])
   t.equal(warnings.length, 1)
+
   simulation.crash(pump)
   const again = simulation.restart(pump)
   await again.start()
   await t.rejects(pass(first, again, options), /no node leads/)
   await pass(second, again, options)
+
   simulation.disk(again).isReadOnly = false
   await simulation.run(6_000)
   t.match(

@@ -24,6 +24,7 @@ function createPlant(options = {}, settings = {}) {
   const listen = (lyre) => lyre.on('warning', (event) => warnings.push({ lyre, ...event }))
   const create = (name, more = {}) =>
     listen(simulation.createLyre({ name, state: 'state', ...more }))
+
   const contend = async (lyre, more = {}, work = ({ signal }) => aborted(signal)) => {
     const record = (leadership) => {
       terms.push({ lyre, ...leadership })
@@ -33,6 +34,7 @@ function createPlant(options = {}, settings = {}) {
     await lyre.start()
     return { done }
   }
+
   const leaders = () => terms.filter(({ isLeader }) => isLeader()).map(({ lyre }) => lyre)
   /** @returns the milliseconds until the next term. */
   const nextTerm = async () => {
@@ -40,17 +42,20 @@ function createPlant(options = {}, settings = {}) {
     await simulation.runUntil(() => terms.length > count)
     return simulation.now - beganAt
   }
+
   const addVoter = async (name) => {
     const lyre = create(name)
     void vote(lyre, 'pump', { voters: VOTERS, ...options })
     await lyre.start()
     return lyre
   }
+
   const restart = async (lyre, more = {}) => {
     const next = listen(simulation.restart(lyre))
     await contend(next, more)
     return next
   }
+
   const textsOf = (code) => warnings.filter((one) => one.code === code).map(({ text }) => text)
   return { simulation, terms, create, contend, addVoter, restart, leaders, nextTerm, textsOf }
 }
@@ -565,6 +570,7 @@ t.test('wrong arguments are refused with what to do', async (t) => {
   const { simulation, lyre } = await createSingle()
   const stateless = simulation.createLyre({ name: 'a' })
   const lead = (options, node = lyre, role = 'pump') => whileLeader(node, role, () => 1, options)
+
   for (const [promise, message] of [
     [() => lead(undefined), /a list of node names/],
     [() => lead({ voters: 'a,b,c' }), /split it first/],

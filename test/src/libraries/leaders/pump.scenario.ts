@@ -39,6 +39,7 @@ export default scenario(
       leaderships.set(lyre, leadership)
       terms.push(leadership.term)
     }
+
     const contend = async (context) => {
       const { lyre, calm, signal } = context
       const pi = { name: lyre.name, seen: undefined }
@@ -51,6 +52,7 @@ export default scenario(
           setTimeout(() => calm() || end(), Math.random() * 8_000)
         })
       }
+
       signal.onabort = () => leaderships.delete(lyre)
       await prepareCard(context)
       void configure(context, (options) => whileLeader(lyre, 'pump', work, options))
@@ -59,6 +61,7 @@ export default scenario(
       })
       return pi
     }
+
     /** It votes while the list names it, and receives the commands of the last leader. */
     const serve = async (context) => {
       const { lyre } = context
@@ -76,6 +79,7 @@ export default scenario(
         )
       })
     }
+
     const pis = program('pi', contend, { count: 2, node })
     program('spare', contend, { node })
     program('nas', serve, { node })
@@ -87,12 +91,14 @@ export default scenario(
         return visit(lyre, { voters, terms, note })
       },
     })
+
     const isCutOff = (name) => isCutOffIn(leaderships, name, faults?.apart)
     const leaderCount = () => [...leaderships.values()].filter(({ isLeader }) => isLeader()).length
     const isRising = () => terms.every((term, index) => term > (terms[index - 1] ?? 0))
 
     always('at most one leads', () => leaderCount() <= 1)
     always('terms rise while no card is lost', () => done.cardCount > 0 || isRising())
+
     eventually('one leads', () => leaderCount() === 1)
     eventually('all know the leader', () =>
       pis.running.every(({ name, seen }) => seen === (isCutOff(name) ? undefined : terms.at(-1))),
@@ -103,6 +109,7 @@ export default scenario(
       problems: () =>
         problems().filter(({ code, name }) => code !== 'no-leader' || !isCutOff(name)),
     })
+
     sometimes('the leader changes', () => terms.length > 2)
     sometimes('a voter is replaced', () => done.isListReplaced)
     sometimes('a card is changed', () => done.cardCount > 0)

@@ -51,17 +51,20 @@ t.test(
     await desk.set('card/1', 'Ada')
     await desk.set('card/2', 'Eve')
     await desk.synced()
+
     const owner = building.node('laptop', { state: undefined })
     await building.until(owner.start())
     await building.until(devices(owner).revoke('desk'))
     const late = await building.open('door-2')
     t.same([door.all(), late.all()], [{ 'card/1': 'Ada', 'card/2': 'Eve' }, {}])
     t.same([door.map.status().stranded, door.problems()], [2, ['map-invalid']])
+
     const map = await building.until(openMap(owner, 'doors', { memory: true }))
     t.match(await building.until(map.review()), [
       { key: 'card/1', value: 'Ada', signer: { id: deskId }, isAllowed: false },
       { key: 'card/2', value: 'Eve', signer: { id: deskId }, isAllowed: false },
     ])
+
     await building.until(
       Promise.all([map.set('card/1', 'Ada'), map.delete('card/2'), map.synced()]),
     )
@@ -180,15 +183,18 @@ t.test('only review() shows what it has fetched, until the signer has the right'
   await laptop.synced()
   await building.until(laptop.map.close())
   const panel = await building.open('door-1', { memory: true })
+
   await building.until(desk.map.close())
   await desk.stop()
   const alone = await building.open('desk', {}, { beaconPort: 5679 })
   await alone.set('card/1', 'Eve')
   await alone.set('card/2', 'Eve')
   await alone.stop()
+
   const owner = devices(laptop.lyre)
   await building.until(owner.disallow('desk', 'write', 'doors/card/*'))
   await building.open('desk')
+
   const seen = []
   panel.map.watch('*', ({ value }) => seen.push(value))
   await building.run(5_000)
@@ -198,6 +204,7 @@ t.test('only review() shows what it has fetched, until the signer has the right'
   )
   await building.run(1)
   t.same([panel.all(), panel.map.get('card/2'), seen], [{ 'card/1': 'Ada' }, undefined, ['Ada']])
+
   await building.until(owner.allow('desk', 'write', 'doors/card/*'))
   await building.run(5_000)
   t.same([panel.map.get('card/2'), seen], ['Eve', ['Ada', 'Eve', 'Eve']])

@@ -19,6 +19,7 @@ async function play(seed: number): Promise<string[]> {
     )
     return openMap(lyre, 'doors', { memory, findMs: 2_000 }).then((map) => ({ name, lyre, map }))
   }
+
   const opening = Promise.all(names.map((name) => open(name)))
   // Each door keeps a link to an earlier one, so that all are connected through others.
   for (const [at, name] of names.entries()) {
@@ -27,6 +28,7 @@ async function play(seed: number): Promise<string[]> {
     }
   }
   const doors = await simulation.runUntil(opening)
+
   const acknowledged = new Map()
   for (let step = 0; step < 4; step++) {
     const { lyre, map } = await simulation.runUntil(open(`laptop-${step}`, true))
@@ -41,6 +43,7 @@ async function play(seed: number): Promise<string[]> {
     await simulation.run(random.pick([0, 9_000]))
     heal()
   }
+
   const textOf = ({ map }) => JSON.stringify(map.entries())
   // The time of the last partition counts until its connections carry data again.
   await simulation.run(10_000)
@@ -56,9 +59,11 @@ async function play(seed: number): Promise<string[]> {
         wrong.push(`${name} is behind a neighbour`)
     }
   }
+
   if (new Set(doors.map(textOf)).size > 1) wrong.push('the doors differ')
   for (const [key, value] of acknowledged)
     if (doors[0].map.get(key) !== value) wrong.push(`${key} is lost`)
+
   await simulation.stop()
   return wrong
 }

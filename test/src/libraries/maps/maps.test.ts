@@ -13,10 +13,12 @@ for (const isSealed of [false, true]) {
       const networkKey = isSealed ? await building.simulation.createNetworkKey() : undefined
       const hall = await building.open('hall', {}, { networkKey })
       const door = await building.open('door', {}, { networkKey })
+
       const values = { bytes: Uint8Array.of(0, 255), 'card/é': { name: 'Ada' }, nothing: null }
       for (const [key, value] of Object.entries({ gone: 1, ...values })) await hall.set(key, value)
       await hall.delete('gone')
       await hall.synced()
+
       t.strictSame(door.all(), values)
       t.same(
         door.map.entries('card/*').map(({ key }) => key),
@@ -143,6 +145,7 @@ t.test('wrong arguments are refused, and nothing is written', async (t) => {
   const building = new Building(t)
   const { map, lyre } = await building.open('door')
   const small = building.node('small', { limits: { messageBytesMax: 70_000 } })
+
   for (const [call, message] of [
     [() => openMap('doors'), /the first argument of openMap\(\) is a node/],
     [() => openMap(lyre, 'a/b'), /the name of a map has 1 to 128 bytes without \//],
@@ -166,6 +169,7 @@ t.test('wrong arguments are refused, and nothing is written', async (t) => {
   ]) {
     await t.rejects(call, { name: 'UsageError', message })
   }
+
   await t.rejects(map.set('é'.repeat(128), 1), { reason: 'too-large' })
   await t.rejects(map.set('a', new Uint8Array(65_537)), { reason: 'too-large' })
   t.match(map.status(), { keys: 0, tombstones: 0 })

@@ -31,17 +31,21 @@ t.test(
     const opening = names.map((name) => openMap(building.node(name), 'doors'))
     const maps = await building.until(Promise.all(opening))
     await building.run(60_000)
+
     const { messages } = await costOf(building, () => building.run(297_000))
     t.ok(messages <= 500, `five idle minutes take ${messages} messages`)
+
     const change = await costOf(building, () => building.until(maps[0].set('limit', 20)))
     t.ok(
       change.messages >= 49 && change.messages <= 150,
       `a change takes ${change.messages} messages in 3 s`,
     )
+
     const laptop = await building.open('laptop', { memory: true })
     await building.run(60_000)
     const visit = await costOf(building, () => laptop.set('limit', 21))
     t.ok(visit.messages <= 150, `one from a node without a disk takes ${visit.messages}`)
+
     building.simulation.partition([['door-0'], ['laptop', ...names.slice(2)]])
     await building.until(maps[0].set('limit', 22))
     await building.until(() => maps[1].get('limit') === 22)

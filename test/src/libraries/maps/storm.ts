@@ -52,6 +52,7 @@ export class Storm {
         visitor: (name) => ({ name, networkKey: this.#network?.networkKey }),
         visit: (lyre, random) => this.#visit(lyre, random),
       })
+
       const noise = await this.#startNoise()
       for (let step = 0; step < STEP_COUNT; step++) {
         await simulation.run(this.#pick([1, 5, 20, 300, 1_000, 3_000]))
@@ -61,6 +62,7 @@ export class Storm {
         if (this.#random.below(5) < 3) this.#watch(this.#write(machine))
         else this.#hit(machine, noise)
       }
+
       await this.#calm(field)
     } finally {
       await simulation.stop()
@@ -140,6 +142,7 @@ export class Storm {
       disk[fault] = true
       forAWhile(() => Object.assign(disk, { [fault]: false }))
     }
+
     this.#pick([
       () => this.#cut(machine),
       () => this.#machines.map((each) => this.#cut(each)),

@@ -59,12 +59,14 @@ t.test('set() warns only of what the program could not know that it removes', as
   const [door, desk] = [await building.open('door'), await building.open('desk', OLDER)]
   const texts = []
   desk.lyre.on('warning', ({ text }) => texts.push(text))
+
   const replace = async (key, [stored, storedOptions], [value, options]) => {
     await door.set(key, stored, storedOptions)
     await door.synced()
     await desk.set(key, value, options)
     await building.run(10)
   }
+
   const hour = { expiresMs: 3_600_000 }
   await replace('card/1', [ADA], [{ name: 'Eve' }])
   await replace('card/2', [{ name: 'Ada', at: { door: 1 } }, hour], [{ name: 'Ada', at: {} }])
@@ -73,6 +75,7 @@ t.test('set() warns only of what the program could not know that it removes', as
     [{ ...ADA, at: {} }, hour],
     [ADA, { expiresMs: Number.POSITIVE_INFINITY }],
   )
+
   t.match(texts, {
     length: 2,
     0: /card\/1 .* its field pin,/,

@@ -234,6 +234,7 @@ t.test(
     })
     const errorOf = async (method, payload = '[]', properties) =>
       (await ask(SET.replace(/set$/, method), payload, properties)).error
+
     t.same(await errorOf('set'), { code: 'hot', message: 'too hot' })
     t.match(await errorOf('set', 'true'), { code: 'arguments', message: /no JSON array/ })
     t.match(await errorOf('hang', '[]', { userProperties: { 'timeout-ms': '20' } }), {
@@ -245,6 +246,7 @@ t.test(
     t.match(await ask('lyre/house/node/gone/call/lamp/set', '[]'), {
       error: { code: 'unserved', message: 'gone is offline at house' },
     })
+
     broker.publish(SET, '[tru')
     await run()
     t.match(warnings, [/mqtt-dropped: .*lamp\/set.*no JSON/])
@@ -303,6 +305,7 @@ t.test(
     kitchen.set('door', true)
     cellar.set('t', 5)
     await run()
+
     broker.stop()
     await run()
     kitchen.set('t', 2)
@@ -311,6 +314,7 @@ t.test(
     await simulation.runUntil(cellar.stop())
     await run(20_000)
     t.has(pi.problems(), [{ code: 'mqtt-disconnected', subject: 'house' }])
+
     broker.log.length = 0
     broker.start()
     await run(5_000)
@@ -355,16 +359,19 @@ t.test('refused topics and oversized messages get a warning, and the rest goes o
   broker.limits = { receiveMaximum: 20, maximumPacketSize: 2_000 }
   const pi = await node('pi', { limits: { messageFramesMax: 10_000 } })
   await bridge(pi, { values: ['*'], groups: ['SECRET', 'CHAT'] })
+
   pi.set('pin', 1)
   pi.set('long', 'short')
   pi.shout('SECRET', 'x')
   await run()
+
   pi.set('long', 'x'.repeat(3_000))
   pi.set('t', 1)
   pi.shout('CHAT', new Uint8Array(300_000))
   pi.shout('CHAT', Array(9_000).fill(''))
   broker.publish(SET, new Uint8Array(300_000))
   await run()
+
   for (const pattern of [
     /mqtt-refused: .*subscription to lyre\/house\/node\/\+\/status/,
     /mqtt-refused: .*value\/pin \(Not authorized\)/,
@@ -583,6 +590,7 @@ t.test(
 t.test('wrong options are refused, and no message repeats the url', async (t) => {
   const { simulation, node, bridge } = createHouse(t)
   const pi = await node('pi')
+
   for (const [options, message] of [
     [{ url: 'broker' }, /url has to be mqtt:/],
     [{ url: 'mqtt://me:hunter2/x@broker' }, /percent-encode/],
@@ -601,6 +609,7 @@ t.test('wrong options are refused, and no message repeats the url', async (t) =>
     t.match(error, { name: 'UsageError', message })
     t.notMatch(error.message, /hunter2/)
   }
+
   await t.rejects(bridge(simulation.createLyre()), /call start\(\) before/)
   const first = await bridge(pi)
   await t.rejects(bridge(pi), /already/)

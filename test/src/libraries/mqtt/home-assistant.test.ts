@@ -45,17 +45,21 @@ t.test('the topics in a discovery message switch a lamp and show its state', asy
   lamp.set('homeassistant/on', { platform: 'switch', call: 'lamp.set' })
   await lamp.start()
   await run()
+
   t.equal(broker.texts('homeassistant/#').length, 1)
   const { availability, components } = JSON.parse(broker.retained()[CONFIG])
   const [entity] = Object.values(components)
   const statuses = () => availability.map(({ topic }) => broker.retained()[topic])
   t.same(statuses(), ['online', 'online'])
+
   broker.publish(entity.command_topic, entity.payload_on, { retain: true })
   await run()
   t.equal(broker.retained()[entity.state_topic], entity.state_off, 'a retained command is dropped')
+
   broker.publish(entity.command_topic, entity.payload_on)
   await run()
   t.equal(broker.retained()[entity.state_topic], entity.state_on)
+
   simulation.crash(lamp)
   await run(10_000)
   t.same(statuses(), ['online', 'offline'])
@@ -257,10 +261,12 @@ t.test('a large node keeps its entities when the limit of the broker shrinks', a
       .flatMap((text) => Object.values(JSON.parse(text).components))
       .map(({ unique_id: id }) => id)
       .sort()
+
   for (let at = 0; at < 255; at++) lamp.set(`v${at}`, at)
   await lamp.start()
   await run()
   const before = ids()
+
   await simulation.runUntil(first.stop())
   broker.limits = { ...broker.limits, maximumPacketSize: 2_048 }
   lamp.set('v0', 'a text')
@@ -268,20 +274,24 @@ t.test('a large node keeps its entities when the limit of the broker shrinks', a
   await run(4_000)
   t.same(ids(), before)
   t.equal(broker.texts(CONFIG)[1], '{"migrate_discovery":true}')
+
   lamp.set('a', 1)
   await run()
   t.equal(ids().length, 256)
+
   const layout = parts()
   broker.stop({ keepsRetained: false })
   broker.start()
   await run(4_000)
   t.same(parts(), layout, 'no entity moves when the broker has lost everything')
   t.notOk(broker.texts('homeassistant/#').includes(''))
+
   await simulation.runUntil(second.stop())
   broker.log.length = 0
   await bridge()
   await run()
   t.same(broker.texts('homeassistant/#'), [], 'a later bridge finds all parts')
+
   await simulation.runUntil(lamp.stop())
   await run()
   broker.publish(CONFIG, '', { retain: true })

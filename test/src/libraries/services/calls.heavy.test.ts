@@ -72,12 +72,14 @@ for (const fidelity of FIDELITIES) {
       },
       blink() {},
     })
+
     // An async function can return it, because it has no method `then`.
     const open = async () => use(ada, lamp)
     const one = await open()
     t.equal(await simulation.runUntil(one.set(true)), false)
     t.equal(await simulation.runUntil(one.blink()), undefined)
     t.same(callers, ['ada'])
+
     const read = async () => {
       const levels: number[] = []
       for await (const level of one.level(3)) levels.push(level)
@@ -121,10 +123,12 @@ for (const fidelity of FIDELITIES) {
       serve(node, worker, { work: () => new Promise(() => {}) })
     }
     await simulation.run(100)
+
     const answer = use(ada, lamp).set(true)
     const lost = use(ada, worker, { peer: bob.uuid }).work(1)
     const lostToo = use(ada, worker, { peer: eve.uuid }).work(1)
     await simulation.run(100)
+
     const [first] = called
     const victim = first === 'bob' ? bob : eve
     simulation.crash(victim, { by: 'kill' })
@@ -196,11 +200,13 @@ t.test('leaving a loop and aborting a call end it over there', async (t) => {
       return new Promise(() => {})
     },
   })
+
   const read = async () => {
     for await (const level of use(ada, lamp).level(1)) if (level === 500) break
   }
   await simulation.runUntil(read())
   await simulation.runUntil(ended.promise)
+
   const leaving = new AbortController()
   const { signal } = leaving
   const work = use(ada, worker, { signal }).work(1)
@@ -222,6 +228,7 @@ t.test('errors arrive as a code and a text', async (t) => {
       return input === 'map' ? 1n : Promise.reject(new Error('later'))
     },
   })
+
   const one = use(ada, worker)
   for (const [input, error] of [
     ['code', { code: 'HOT', message: 'too hot', peer: { name: 'bob' } }],
@@ -232,12 +239,14 @@ t.test('errors arrive as a code and a text', async (t) => {
   ] as const) {
     await t.rejects(simulation.runUntil(one.work(input)), { name: 'CallError', ...error })
   }
+
   const strange = use(ada, service<Record<string, () => unknown>>('worker'))
   for (const method of ['sleep', 'toString', 'constructor', '__proto__']) {
     await t.rejects(simulation.runUntil(methodOf(strange, method)()), {
       code: 'method',
     })
   }
+
   await t.rejects(one.work(1n), { name: 'UsageError', message: /no JSON data/ })
   t.throws(() => use(ada, worker, { timeoutMs: -1 }), { name: 'UsageError' })
   t.throws(() => service(''), { name: 'UsageError' })
@@ -282,6 +291,7 @@ t.test('all servers answer, each for itself', async (t) => {
 t.test('validators check arguments on both sides, and results where they arrive', async (t) => {
   const { simulation, nodes } = await createNodes(t, ['ada', 'bob'])
   const [ada, bob] = nodes
+
   const schema = (
     fits: (value: unknown) => boolean,
     isLate = false,
@@ -292,6 +302,7 @@ t.test('validators check arguments on both sides, and results where they arrive'
     const validate = (value: unknown) => (isLate ? Promise.resolve(check(value)) : check(value))
     return { '~standard': { version: 1, vendor: 'test', validate } }
   }
+
   for (const isLate of [false, true]) {
     const isNumber = ([input]: readonly unknown[]) => typeof input === 'number'
     const checked = service<Worker>(`checked ${isLate}`, {
@@ -305,6 +316,7 @@ t.test('validators check arguments on both sides, and results where they arrive'
       },
     })
     serve(bob, checked, { work: (input) => input })
+
     const unchecked = use(ada, service<Worker>(checked.name))
     const one = use(ada, checked)
     t.equal(await simulation.runUntil(one.work(2)), '<2>')
@@ -348,12 +360,15 @@ t.test('a busy server gets fewer calls, and a method can take one at a time', as
     story.push(`${node.name} ends ${input}`)
     return node.name
   }
+
   serve(bob, printer, { work: work(bob) })
   t.same(servers(ada), [], 'from now on, it learns who serves what')
   await simulation.run(100)
+
   const others = [1, 2].map((input) => use(joe, printer).work(input))
   await simulation.run(3_000)
   t.same(story, ['bob begins 1'])
+
   serve(eve, printer, { work: work(eve) })
   await simulation.run(100)
   t.equal(await simulation.runUntil(use(ada, printer).work(3)), 'eve')
@@ -423,6 +438,7 @@ t.test('a peer that ignores how slowly its values are taken is cancelled', async
   const raw = bob.channel('lyre/calls')
   const announcement = { type: 'services', id: 0, running: 0, value: ['lamp'] } as const
   raw.on('enter', ({ peer }) => raw.send(peer, encodeCallMessage(announcement)))
+
   const told: (string | undefined)[] = []
   raw.on('message', ({ peer, content }) => {
     const message = decodeCallMessage(content)
@@ -434,10 +450,12 @@ t.test('a peer that ignores how slowly its values are taken is cancelled', async
       raw.send(peer, encodeCallMessage({ type: 'value', id, value }))
     }
   })
+
   const levels = (await simulation.runUntil(
     use(ada, lamp).level(0) as unknown as Promise<AsyncIterable<number>>,
   )) as AsyncIterable<number>
   await simulation.run(100)
+
   let count = 0
   const read = async () => {
     for await (const _ of levels) count++

@@ -132,9 +132,11 @@ t.test('the serving program learns of its errors', async (t) => {
       }
     },
   }
+
   const [errors, warnings] = [[], []]
   bob.on('warning', ({ code, text }) => warnings.push(`${code}: ${text}`))
   serve(bob, lamp, handlers, { onError: (error, call) => errors.push({ error, ...call }) })
+
   const one = use(ada, lamp)
   for (const call of [one.set, one.missing, one.odd]) await failure(call())
   t.match(await failure(collect(one.level())), {
@@ -233,17 +235,20 @@ t.test('an asynchronous validator of results keeps order, time and signal', asyn
       yield* [1, 2, 3, 4]
     },
   })
+
   const values = []
   t.match(await failure(collect(use(ada, checked).level(), values)), { code: 'result' })
   t.same(values, [1, 2])
   t.match(await failure(use(ada, checked, { timeoutMs: 500 }).on()), {
     message: /the validator for the result of lamp.on did not end within 500 ms/,
   })
+
   const leaving = new AbortController()
   const answer = use(ada, checked, leaving).on()
   await simulation.run(500)
   leaving.abort()
   await t.rejects(answer, { name: 'AbortError' })
+
   const last = use(ada, checked)
     .on()
     .catch(({ code }) => code)
@@ -320,10 +325,12 @@ t.test('servers list their methods, and a program can watch them change', async 
     level = 1
     on = () => {}
   }
+
   const seen = []
   const unwatch = watchServers(ada, (list) =>
     seen.push(list.map(({ methods }) => ({ ...methods }))),
   )
+
   const serving = serve(bob, lamp, new Lamp())
   await simulation.run(2_000)
   serving.stop()
@@ -332,6 +339,7 @@ t.test('servers list their methods, and a program can watch them change', async 
   await simulation.run(100)
   await simulation.runUntil(bob.stop())
   await simulation.run(100)
+
   unwatch()
   await bob.start()
   await simulation.run(3_000)

@@ -96,6 +96,7 @@ class Run {
     const job = `visit ${lyre.uuid} ${method}`
     if (random.chance(0.3)) this.#serve(lyre)
     await lyre.start()
+
     const isOwn = (answer: unknown) => {
       assert.equal(answer, job)
       return true
@@ -103,6 +104,7 @@ class Run {
     if (method === 'stream')
       return readAll(use(lyre, jobs).stream(job)).then(() => true, isExpected)
     if (method !== 'again') return use(lyre, jobs)[method](job).then(isOwn, isExpected)
+
     let isAnswered = false
     let omitted = this.#nodes.filter((server) => this.#isUp(server))
     try {
@@ -183,6 +185,7 @@ class Run {
     const index = random.below(NODES)
     const lyre = this.#nodes[index] as Lyre
     if (simulation.node(lyre).state !== 'running') return
+
     const ms = random.between(10, 60_000)
     switch (random.below(4)) {
       case 0: {
@@ -192,10 +195,12 @@ class Run {
         simulation.schedule(ms, () => this.#add(simulation.restart(lyre, { keepUuid }), index))
         break
       }
+
       case 1:
         simulation.pause(lyre)
         simulation.schedule(ms, () => simulation.resume(lyre))
         break
+
       case 2: {
         const heal = simulation.partition([[lyre]])
         this.#cutOff.push(lyre)
@@ -205,6 +210,7 @@ class Run {
         })
         break
       }
+
       default:
         simulation.reset(lyre, this.#nodes[(index + 1) % NODES] as Lyre)
     }

@@ -31,6 +31,7 @@ t.test('a package whose addons all are foreign is refused before the switch', as
     const inside = Object.entries(files).map(([name, bytes]) => [`node_modules/${name}`, bytes])
     return machine.update({ main: 'two', ...Object.fromEntries(inside) }, [])
   }
+
   for (const [files, message] of [
     [{ 'gpio/build/a.node': X64, 'other/b.node': ARM64 }, /of gpio \(linux-x64\) cannot run/],
     [{ '@a/b/1.node': MAC, '@a/b/2.node': WINDOWS }, /@a\/b \(darwin-arm64, win32-x64\)/],
@@ -43,6 +44,7 @@ t.test('a package whose addons all are foreign is refused before the switch', as
     await t.rejects(deploy(files), message)
     t.equal(machine.read('app/main'), 'one')
   }
+
   const step = await deploy({
     ...{ 'gpio/prebuilds/1.node': X64, 'gpio/prebuilds/2.node': ARM64, 'odd/a.node': 'text' },
     ...{ '@img/sharp-linux-x64/a.node': X64, '@img/sharp-linux-arm64/a.node': ARM64 },
@@ -73,6 +75,7 @@ t.test('a deploy fails if the old version runs in place of the new one', async (
   ]) {
     const machine = await withFirst()
     const old = await machine.resolve('app')
+
     let pid = 10
     const start = async ([line, cwd]) => {
       machine.disk.writeFile(`/proc/${++pid}/cmdline`, `${line.replace('OLD', old)}\0`)
@@ -82,6 +85,7 @@ t.test('a deploy fails if the old version runs in place of the new one', async (
     machine.options.trial = async ({ isReturn }) => {
       for (const one of isReturn ? [] : started) await start(one)
     }
+
     const step = await machine.update({ main: 'two' }, [])
     t.same([step.state, machine.read('app/main')], [state, state === 'done' ? 'two' : 'one'], what)
     if (state === 'failed') t.match(step.error.message, /old version still runs, as process 11/)
@@ -99,6 +103,7 @@ t.test('a version that was replaced by hand is a problem until a deploy mends it
     const { simulation } = site
     await site.on('a', { overwrite: true })
     await site.deploy(files('one'))
+
     const { disk } = site.nodes.a
     const [home] = await simulation.runUntil(disk.readdir('/opt'))
     const problemsAfter = async (act) => {
@@ -106,8 +111,10 @@ t.test('a version that was replaced by hand is a problem until a deploy mends it
       await simulation.run(1_000)
       return site.nodes.a.problems()
     }
+
     t.same(await problemsAfter(disk.writeFile('/opt/app/settings', 'mine')), [])
     t.match(await problemsAfter(change(disk, home)), [{ code: 'update-replaced', text }])
+
     site.off('a')
     await site.on('a', { overwrite: true })
     t.match(
@@ -115,6 +122,7 @@ t.test('a version that was replaced by hand is a problem until a deploy mends it
       [{ code: 'update-replaced' }],
       'after a restart',
     )
+
     await site.deploy(files('two'))
     t.same([await problemsAfter(Promise.resolve()), site.read('a')], [[], 'two'])
   }

@@ -452,6 +452,7 @@ t.test('a folder of 689a6d5 serves its versions, and keeps its data', async (t) 
   const entries = lines.map((line) => JSON.parse(line))
   const machine = await createMachine({ home: entries[0].path.slice('/opt/'.length) })
   const { calls, run } = machine
+
   for (const { path, target, sameAs, text, modifiedAt } of entries) {
     if (target) await run(calls.symlink(target, path))
     else if (sameAs) await run(calls.link(sameAs, path))
@@ -461,12 +462,14 @@ t.test('a folder of 689a6d5 serves its versions, and keeps its data', async (t) 
       await run(calls.utimes(path, 0, (modifiedAt + 0.5) / 1_000))
     }
   }
+
   await machine.open()
   const { current, previous } = machine.state
   for (const version of [current, previous]) {
     const { manifest, held } = await run(machine.versions.serve(version))
     t.same([bytesToId(hash(manifest)), held.isComplete], [version.id, true])
   }
+
   machine.write('app/settings')
   const step = await machine.update({ main: 'three', 'lib/same': 'same', settings: 'shipped' }, [])
   t.same([step.putAside, machine.state.carried], [[], ['app/data', 'app/db']])

@@ -25,19 +25,23 @@ for (const kind of ['deploy', 'share', 'rollback']) {
     const write = (...rows) => {
       for (const row of rows) disk.writeFile(`/opt/${ENTRIES[row]}`, DATABASE + row)
     }
+
     await machine.open()
     await machine.update({ main: 'one', ...(kind === 'rollback' ? OTHER : LEFT) }, ['app/data'])
     await machine.amend({ carried: [ENTRIES.carried] })
     await run(calls.writeFile('/opt/app/data', `${DATABASE}data`))
+
     const rows = Object.keys(LOCAL_RULES)
     const others = rows.filter((row) => row !== 'data' && row !== 'kept')
     write('kept')
     if (kind === 'rollback')
       machine.options.trial = ({ isReturn }) => isReturn || !!write(...others)
     else write(...others)
+
     const files = { main: 'two', ...(kind === 'rollback' ? LEFT : OTHER) }
     const step = await machine.update(files, kind === 'deploy' ? [] : undefined)
     t.equal(step.state, kind === 'rollback' ? 'failed' : 'done')
+
     const tree = `${machine.home}/${machine.state.current.id.slice(0, 16)}/`
     for (const row of rows) {
       const paths = disk.paths().filter((path) => machine.read(path) === DATABASE + row)

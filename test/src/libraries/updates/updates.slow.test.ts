@@ -51,22 +51,26 @@ for (const [text, last] of [
       const { simulation } = fleet
       const look = () => String(['app/main', 'app/lib/code', 'one', text].map(fleet.read))
       const whole = { one: 'one,one,one,', [text]: `${text},${text},,${text}` }
+
       await fleet.start()
       await fleet.update(filesOf('one'))
       fleet.disk.writeFile('/opt/app/data/db', 'data')
       await fleet.offer(filesOf(text))
       await fleet.next('fetching')
+
       let count = 0
       simulation.observe({ disk: ({ call }) => CHANGES.includes(call) && count++ })
       const isOver = () => ['done', 'failed'].includes(fleet.steps.at(-1).state)
       await simulation.runUntil(() => count > steps || isOver())
       isCut = !isOver()
+
       await fleet.restart()
       if (!Object.values(whole).includes(look())) wrong.push(`${look()} after step ${steps}`)
       await fleet.next('done', 'failed')
       const end = `${look()} ${fleet.read('app/data/db')}`
       if (end !== `${whole[last]} data`) wrong.push(`${end} at the end, after step ${steps}`)
     }
+
     t.same(wrong, [])
     t.ok(steps > 20, `${steps} steps`)
   })
@@ -82,10 +86,12 @@ t.test('the power may fail after each step in which local files become data', as
       const path = await machine.resolve('app/db')
       return String([path, `${path}-wal`].map(read))
     }
+
     await machine.open()
     await machine.update({ main: 'one' })
     machine.write('app/db', 'app/db-wal', 'app/data/a')
     const offer = await machine.publish({ main: 'two', 'data/b': 'seed' })
+
     let count = 0
     const changes = [...CHANGES, 'link']
     simulation.observe({
@@ -95,12 +101,14 @@ t.test('the power may fail after each step in which local files become data', as
       isCut = false
     }, assert.fail)
     await machine.run(() => count > steps || !isCut)
+
     machine.crash()
     if ((await database()) !== 'app/db,app/db-wal') wrong.push(`the database after step ${steps}`)
     await machine.resume()
     const end = String([await database(), ...['app/main', 'app/data/a', 'app/data/b'].map(read)])
     if (end !== 'app/db,app/db-wal,two,app/data/a,seed') wrong.push(`${end} after step ${steps}`)
   }
+
   t.same(wrong, [])
   t.ok(steps > 20, `${steps} steps`)
 })

@@ -74,6 +74,7 @@ t.test('a failed move or clean-up is a problem until an update has repeated it',
       await fleet.simulation.run(1_000)
       return fleet.bob.problems().filter(({ code }) => code === 'update-step-failed')
     }
+
     await fleet.restart({
       trial({ isReturn }) {
         if (isReturn || fleet.read('app/main') !== 'broken') return true
@@ -81,10 +82,12 @@ t.test('a failed move or clean-up is a problem until an update has repeated it',
         return false
       },
     })
+
     const working = fleet.bob.disk[call]
     fleet.bob.disk[call] = (path, ...more) =>
       pattern.test(path) ? Promise.reject(failure('EIO')) : working(path, ...more)
     t.match(await problemsAfter('broken'), [{ subject: 'app', text }])
+
     fleet.bob.disk[call] = working
     t.same(await problemsAfter('two'), [])
     t.equal(fleet.read('app/saved/rows'), 'rows')

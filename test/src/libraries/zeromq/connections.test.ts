@@ -26,6 +26,7 @@ async function countingPush(t: Test) {
     stream.write = (...parts) => ++counted.writes > 0 && write(...parts)
     return stream
   }
+
   const push = new CoreSocket(
     'PUSH',
     createContextState({ ...systemSocketHost, connect, busyMs: undefined }),
@@ -33,6 +34,7 @@ async function countingPush(t: Test) {
   t.teardown(() => push.close())
   await pull.bind(ANY_PORT)
   push.connect(pull.lastEndpoint!)
+
   /** @returns the writes before the turn has ended. */
   const burst = async (count: number): Promise<number> => {
     counted.writes = 0
@@ -41,6 +43,7 @@ async function countingPush(t: Test) {
     await setImmediate()
     return writes
   }
+
   await burst(1)
   await pull.receive()
   await setImmediate()

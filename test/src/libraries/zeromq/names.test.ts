@@ -17,11 +17,13 @@ function network(t) {
   const simulation = new Simulation({ seed: 1 })
   t.teardown(() => simulation.stop())
   const until = (promise) => simulation.runUntil(promise, { timeoutMs: 60_000 })
+
   const node = async (name, options = {}) => {
     const lyre = simulation.createLyre({ name, want: [], ...options })
     await until(lyre.start())
     return Object.assign(lyre, { context: new Context({ lyre }) })
   }
+
   /** Binds a Pull. Its messages collect in `got`. */
   const worker = async ({ context }, address = 'lyre://jobs') => {
     const [socket, got] = [new Pull({ context }), []]
@@ -31,17 +33,20 @@ function network(t) {
     })()
     return { got, close: () => socket.close() }
   }
+
   const boss = ({ context }, address = 'lyre://jobs') => {
     const socket = new Push({ context })
     socket.connect(address)
     return socket
   }
+
   /** Lets sockets meet, and sends so many jobs. */
   const deal = async (socket, count) => {
     await simulation.run(3_000)
     for (let job = 0; job < count; job++) await until(socket.send(`${job}`))
     await simulation.run(1_000)
   }
+
   return { simulation, until, node, worker, boss, deal }
 }
 

@@ -33,6 +33,7 @@ t.test(
     )
     const [ada, bob, eve] = nodes as [Lyre, Lyre, Lyre]
     const told = nodes.map(eventsOf)
+
     const scores = ada.channel('acme/scores')
     t.equal(ada.channel('acme/scores'), scores)
     const heard = [listen(scores), listen(bob.channel('acme/scores'))]
@@ -42,6 +43,7 @@ t.test(
       scores.peers().map(({ name }) => name),
       ['bob'],
     )
+
     t.equal(scores.send(bob.uuid, ['3', '1']), 1)
     t.equal(scores.send(eve.uuid, 'nobody listens'), 0)
     t.equal(bob.channel('acme/scores').shout('all'), 1)
@@ -60,8 +62,10 @@ t.test(
       t.same([node.ownGroups(), node.peerGroups()], [[], []])
       for (const { groups } of node.peers()) t.same(groups, [])
     }
+
     await Promise.all([bob.stop(), simulation.run(2_000)])
     t.equal(heard[0]?.at(-1), 'exit bob')
+
     scores.close()
     t.equal(scores.shout('gone'), 0)
     t.not(ada.channel('acme/scores'), scores)

@@ -137,6 +137,7 @@ t.test('collected lines are plain data without empty fields', async (t) => {
   const record = { ...head, ...empty }
   const who = { uuid: NODE, name: 'kitchen', address: '10.0.0.1' }
   const told = { version: 2, level: 'info', event: 'exit', time: EPOCH, epoch: EPOCH, sequence: 7 }
+
   t.strictSame(lineOf({ type: 'record', node, timeMs: EPOCH + 1, offsetMs: 1, record }), {
     event: 'record',
     time: EPOCH + 1,
@@ -144,12 +145,14 @@ t.test('collected lines are plain data without empty fields', async (t) => {
     node: who,
     record: { ...told, text: '' },
   })
+
   t.strictSame(lineOf({ type: 'restart', node, timeMs: 1, epoch: 2 }), {
     event: 'restart',
     time: 1,
     node: who,
     epoch: 2,
   })
+
   const gap = { level: 200, epoch: 2, sequence: 3, count: 2 }
   t.strictSame(lineOf({ type: 'gap', node, timeMs: 1, ...gap }), {
     event: 'gap',

@@ -38,6 +38,7 @@ async function start(others: readonly string[] = []) {
       return sent
     },
   }
+
   const beacon = new BeaconDiscovery(
     { ...world.host(), datagrams },
     { uuid: 'a'.repeat(32), port: PORT, intervalMs: 1_000, ...OPEN },

@@ -86,6 +86,7 @@ t.test('beacons leave by all interfaces, and follow their changes', async (t) =>
   const eth0 = { ...lo, name: 'eth0', address: '10.1.0.1', netmask: '255.255.0.0', loopback: false }
   const wlan0 = { ...eth0, name: 'wlan0', address: '10.2.0.1' }
   world.interfaces = [lo, eth0, wlan0]
+
   const { beacon, told } = tested(world)
   const { endpoint, places } = whereabouts(world, 49_152)
   const [first, second] = places as readonly [Place, Place]
@@ -93,6 +94,7 @@ t.test('beacons leave by all interfaces, and follow their changes', async (t) =>
   const sent = () =>
     world.datagrams.splice(0).map(({ to, bytes }) => `${to.address} ${decodeBeacon(bytes).port}`)
   t.same(sent(), ['10.1.255.255 49152', '10.2.255.255 49153'])
+
   const hear = (address: string) =>
     world.broadcast(encodeBeacon({ uuid: BOB, port: 7 }), { port: PORT }, { address, port: 1 })
   hear('10.1.0.9')
@@ -102,10 +104,12 @@ t.test('beacons leave by all interfaces, and follow their changes', async (t) =>
     to: ['10.1.255.255', '10.2.255.255'],
     networks: { '10.1.0.0/16': { alive: 1 }, '10.2.0.0/16': { alive: 1 } },
   })
+
   await beacon.start({ endpoint, places: [{ ...second, inboxPort: 49_153 }] })
   t.same(sent(), ['10.2.255.255 49153'])
   hear('10.1.0.9')
   t.match(beacon.diagnostics().last.foreign, { address: '10.1.0.9' })
+
   await beacon.stop()
   t.same(sent(), ['10.2.255.255 0'])
 })
@@ -133,6 +137,7 @@ t.test(
       wlan0,
       ipv6('wlan0', 'fe80::2%wlan0'),
     ]
+
     const { beacon, told } = tested(world)
     await beacon.start(whereabouts(world, 49_152))
     const sent = () => world.datagrams.splice(0).map(({ to }) => to.address)
@@ -147,6 +152,7 @@ t.test(
         'fe80::%wlan0/64': { own: 1 },
       },
     })
+
     const hear = (link: string, address: string) => {
       const to = { port: PORT, address: `ff02::1%${link}` }
       world.broadcast(encodeBeacon({ uuid: BOB, port: 7 }), to, { address, port: 1 })
@@ -163,6 +169,7 @@ t.test(
       'b at [fe80::9%wlan0]:7',
     ])
     t.match(beacon.diagnostics().networks, { '2001:db8:9::/64': { alive: 1 } })
+
     await beacon.stop()
     t.equal(sent().slice(-3).join(), '10.1.255.255,ff02::1%eth0,ff02::1%wlan0', 'its goodbye')
     hear('eth0', 'fd00:7::9')
@@ -261,6 +268,7 @@ t.test('beacons are reported or counted by kind and network', async (t) => {
   const { vectors } = loadVectors('beacon')
   const secure = vectors.find(({ bytes }) => bytes[3] === 3)
   const elsewhere = { address: '192.168.7.1', port: 1 }
+
   say(encodeBeacon({ uuid: BOB, port: 7 }))
   say(encodeBeacon({ uuid: BOB, port: 0 }))
   say(encodeBeacon({ uuid: ALICE, port: 9 }))
@@ -271,6 +279,7 @@ t.test('beacons are reported or counted by kind and network', async (t) => {
   say(fromHex('5a524502'), elsewhere)
   say(encodeBeacon({ uuid: BOB, port: 7 }), { address: 'fe80::1', port: 1 })
   say(secure?.bytes as Uint8Array)
+
   t.same(told, ['b at 127.0.0.7:7', 'goodbye b'], 'all others lead nowhere')
   const { heard: counts, networks } = beacon.diagnostics()
   t.same(counts, {
@@ -294,6 +303,7 @@ t.test('diagnostics have the last beacon of each ignored kind', async (t) => {
   const world = new World()
   const { say, beacon } = await heard(world)
   t.same(Object.keys(beacon.diagnostics().last), ['own'])
+
   const { vectors } = loadVectors('beacon')
   const secure = vectors.find(({ bytes }) => bytes[3] === 3)
   say(encodeBeacon({ uuid: BOB, port: 7 }), { address: '127.0.0.6', port: 5 })
@@ -304,6 +314,7 @@ t.test('diagnostics have the last beacon of each ignored kind', async (t) => {
   say(fromHex('5a524502 00'))
   say(secure?.bytes as Uint8Array)
   world.now += 1_500
+
   const { last } = beacon.diagnostics()
   const of = (address: string, port: number, uuid: string | null, reason: string | null) => {
     return { address, port, msAgo: 1_500, uuid, reason }
@@ -318,6 +329,7 @@ t.test('diagnostics have the last beacon of each ignored kind', async (t) => {
     otherVersion: of('127.0.0.7', 1, null, 'a beacon of version 2 with 5 bytes (beacon.md 2.2)'),
     secure: of('127.0.0.7', 1, uuid, 'it encrypts, and this node does not'),
   })
+
   const diagnostics = beacon.diagnostics()
   t.same(JSON.parse(JSON.stringify(diagnostics)), diagnostics, 'it is plain JSON')
 })
@@ -374,27 +386,33 @@ t.test('after a sleep the sockets are replaced if that is possible', async (t) =
       return { send: (bytes, to) => socket.send(bytes, to), close }
     },
   }
+
   const options = { uuid: ALICE, port: PORT, intervalMs: 1_000, ...OPEN }
   const beacon = new BeaconDiscovery({ ...host, datagrams }, options, { alive() {}, goodbye() {} })
+
   await beacon.renew()
   t.equal(openedCount, 0, 'not before it is started')
+
   isShort = true
   await t.rejects(beacon.start(whereabouts(world, 49_152)), { name: 'NetworkError' })
   isShort = false
   await beacon.start(whereabouts(world, 49_152))
   await beacon.renew()
   t.same([openedCount, open.size, beacon.isPartial], [4, 2, false])
+
   isShort = true
   await beacon.renew()
   t.same([open.size, beacon.isPartial], [2, false])
   t.match(beacon.diagnostics(), { sent: 3, sendErrors: 2, lastError: 'no socket is left' })
   await beacon.start(whereabouts(world, 49_153))
   t.equal(beacon.isPartial, true, 'it is to be started again')
+
   isShort = false
   await beacon.start(whereabouts(world, 49_153))
   t.equal(beacon.isPartial, false)
   await world.settle()
   t.match(beacon.diagnostics().heard, { own: 4 })
+
   await beacon.stop()
   t.equal(open.size, 0)
 })
@@ -410,11 +428,13 @@ t.test('a neighbour on an unused interface brings it into use', async (t) => {
   })
   const endpoint = 'tcp://10.1.0.1:7'
   await beacon.start({ endpoint, places: [place(eth0)], unused: [lo] })
+
   const hear = (uuid: string, address: string, port = 7) =>
     world.broadcast(encodeBeacon({ uuid, port }), { port: PORT }, { address, port: 1 })
   hear(ALICE, '127.0.0.1')
   hear(BOB, '127.0.0.1', 0)
   t.same(beacon.heardAddresses(), [], 'our own beacon and a goodbye do not count')
+
   hear(BOB, '10.1.20.1')
   hear(BOB, '127.0.0.1')
   t.same(beacon.heardAddresses(), [], 'a neighbour that is also received elsewhere does not count')
@@ -425,10 +445,12 @@ t.test('a neighbour on an unused interface brings it into use', async (t) => {
     last: { elsewhere: { address: '127.0.0.1', interface: 'lo', reason: 'we do not use lo' } },
     networks: { '127.0.0.0/8': { elsewhere: 3 } },
   })
+
   await beacon.start({ endpoint, places: [place(eth0), place(lo, { heard: true })], unused: [] })
   world.now += 20_000
   hear('c'.repeat(32), '127.0.0.1')
   t.same(told, ['b at 10.1.20.1:7', 'c at 127.0.0.1:7'])
+
   world.now += 20_000
   hear(BOB, '10.1.20.1')
   hear(BOB, '127.0.0.1')
@@ -473,6 +495,7 @@ t.test('sockets that no longer receive the own beacons are opened again', async 
       return host.datagrams.open(options, { ...handlers, receive })
     },
   }
+
   const options = { uuid: ALICE, port: PORT, intervalMs: 1_000, ...OPEN }
   const beacon = new BeaconDiscovery({ ...host, datagrams }, options, { alive() {}, goodbye() {} })
   const isPartialAfter = async (count: number) => {
@@ -483,8 +506,10 @@ t.test('sockets that no longer receive the own beacons are opened again', async 
     await world.settle()
     return beacon.isPartial
   }
+
   await beacon.start(whereabouts(world, 49_152))
   t.equal(await isPartialAfter(10), false)
+
   generation++
   t.equal(await isPartialAfter(4), true)
   await beacon.start(whereabouts(world, 49_152))

@@ -35,6 +35,7 @@ class Gossiper {
       clientsMax: 10,
       answerMs: 5_000,
     }
+
     this.gossip = new GossipDiscovery(
       host,
       { uuid: uuidOf(index), ...OPEN, ...rest, ...options },
@@ -144,6 +145,7 @@ t.test('a malformed frame ends only its own connection (W10)', async (t) => {
   const good = clientOf(world)
   await world.settle()
   say(good, { type: 'hello' })
+
   for (const frame of wrong) {
     const bad = clientOf(world)
     await world.settle()
@@ -151,11 +153,13 @@ t.test('a malformed frame ends only its own connection (W10)', async (t) => {
     await world.settle()
     t.equal(bad.over, 'closed by the peer')
   }
+
   const huge = clientOf(world)
   await world.settle()
   say(huge, new Uint8Array(100_000))
   await world.settle()
   t.ok(huge.over)
+
   say(good, publish(5))
   await world.settle()
   t.equal(good.over, '')
@@ -198,6 +202,7 @@ t.test('a node vouches for peers at their endpoints, also with host names', asyn
     publish(8, 'tcp://vm:8000'),
   )
   await world.settle()
+
   hub.entered.set(uuidOf(5), endpointOf(5))
   hub.entered.set(uuidOf(6), 'tcp://10.0.0.66:6000')
   hub.entered.set(uuidOf(7), 'tcp://10.0.0.77:7000')
@@ -206,9 +211,11 @@ t.test('a node vouches for peers at their endpoints, also with host names', asyn
   await world.advance(TTL_MS + 1_000)
   t.same(hub.tuples, ['5 leased', '6 leased', '7 gone', '8 gone'])
   t.same(hub.told, [], 'nobody is told of who is there, wherever that is')
+
   hub.quiet.add(uuidOf(6))
   await world.advance(TTL_MS)
   t.equal(hub.tuples[1], '6 gone', 'not one that is quiet: it may be dead')
+
   hub.gossip.handleExit({ uuid: uuidOf(5), cause: 'goodbye' }, world.now)
   t.same(hub.tuples[0], '5 gone')
 })
@@ -286,13 +293,16 @@ t.test('a hub in the same process is found by its name', async (t) => {
   const connect = ['inproc://a-hub', 'inproc://another']
   const hub = new Gossiper(world, 1, { bind: { name } }, host)
   const client = new Gossiper(world, 2, { connect }, host)
+
   await client.gossip.start({ endpoint: endpointOf(2), places: [] })
   await world.advance(100)
   t.match(client.gossip.diagnostics().hubs, [{ lastError: /nobody listens at inproc:..a-hub/ }, {}])
+
   await hub.gossip.start({ endpoint: endpointOf(1), places: [] })
   await world.advance(5_000)
   t.equal(hub.gossip.diagnostics().bind, 'inproc://a-hub')
   t.same([hub.tuples, client.tuples], [['2 leased'], ['1 leased']])
+
   const other = new Gossiper(world, 3, { bind: { name } }, host)
   await t.rejects(other.gossip.start({ endpoint: endpointOf(3), places: [] }), NetworkError)
   await Promise.all([hub.gossip.stop(), world.settle()])
@@ -300,6 +310,7 @@ t.test('a hub in the same process is found by its name', async (t) => {
     { state: 'waiting', lastError: 'closed by the peer' },
     {},
   ])
+
   await other.gossip.start({ endpoint: endpointOf(3), places: [] })
   await world.advance(5_000)
   t.ok(other.tuples.includes('2 leased'))
@@ -314,6 +325,7 @@ t.test('a client in the same process has the same limits', async (t) => {
   const raw = new Raw('DEALER')
   raw.stream = connectInproc(host, { name: 'hub', handlers: raw })
   await world.settle()
+
   const many = Array.from({ length: 1_000 }, (_, index) =>
     publish(index + 2, `tcp://10.0.0.1:${index + 1}`),
   )
@@ -323,10 +335,12 @@ t.test('a client in the same process has the same limits', async (t) => {
   await world.settle()
   t.equal(hub.told.length, 1_000)
   t.equal(raw.stream.backlogBytes, 0)
+
   say(raw, Uint8Array.of(1))
   await world.settle()
   t.equal(raw.over, 'closed by the peer')
   t.match(hub.gossip.diagnostics(), { clients: 0, counters: { 'refused: gossip.md 2.1': 1 } })
+
   const gone = new Raw('DEALER')
   gone.stream = connectInproc(host, { name: 'hub', handlers: gone })
   gone.stream.destroy()
@@ -372,6 +386,7 @@ t.test('several hubs under one name find each other (harmony.md 8.6)', async (t)
     const options = { bind: HUB, connect: ['tcp://mesh:5671'] }
     return new Gossiper(world, index, options, machineOf(world, index))
   })
+
   // The first hubs start before the name has the address of the last one.
   world.names.set('mesh', ['10.0.0.1', '10.0.0.2'])
   for (const [index, { gossip }] of hubs.entries()) {
@@ -380,6 +395,7 @@ t.test('several hubs under one name find each other (harmony.md 8.6)', async (t)
   }
   world.names.set('mesh', ['10.0.0.3', '10.0.0.1', '10.0.0.2'])
   await world.advance(30_000)
+
   t.same(
     hubs.map(({ tuples }) => tuples.sort()),
     [
@@ -400,6 +416,7 @@ t.test('several hubs under one name find each other (harmony.md 8.6)', async (t)
       ],
     },
   ])
+
   await Promise.all([...hubs.map(({ gossip }) => gossip.stop()), world.settle()])
 })
 

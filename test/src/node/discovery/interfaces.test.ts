@@ -125,6 +125,7 @@ t.test('IPv6 is used if there is no IPv4, or on request', async (t) => {
     chooseInterfaces(all, wanted, { ipv6: subscription })
       .chosen.map(({ address, quiet }) => (quiet ? `(${address})` : address))
       .join(' ')
+
   for (const [wanted, subscription, chosen] of [
     [[], undefined, '192.168.7.9 fd00:7::2 (fe80::2%wlan0)'],
     [[], true, '192.168.7.9 fd00:7::2 fe80::1%eth0 (fe80::2%wlan0)'],
@@ -144,6 +145,7 @@ t.test('IPv6 is used if there is no IPv4, or on request', async (t) => {
   ] as const) {
     t.equal(addresses(wanted, subscription), chosen, `${wanted.join(' ')} ${subscription}`)
   }
+
   const { skipped } = chooseInterfaces(all, [], { ipv6: false })
   t.match(skipped, [{ reason: 'IPv6 is switched off' }])
   t.equal(namesOf([LO, IPV6], []), 'eth0', 'a link-local address before loopback')
@@ -154,6 +156,7 @@ t.test('one IPv6 address of each interface sends beacons', async (t) => {
   const global = ipv6('eth0', '2001:db8::1')
   const local = ipv6('eth0', 'fd00:7::1')
   const other = ipv6('eth0', 'fd00:8::1')
+
   const { chosen, skipped } = chooseInterfaces([IPV6, global, local, other], [])
   t.match(chosen, [
     { address: 'fd00:7::1', beaconsTo: 'ff02::1%eth0', reason: 'it reaches a network' },
@@ -173,11 +176,13 @@ t.test('one IPv6 address of each interface sends beacons', async (t) => {
       reason: 'fd00:7::1 is used there',
     },
   ])
+
   const first = (held: readonly string[]) =>
     chooseInterfaces([local, other, global], [], { held }).chosen[0]?.address
   t.equal(first([]), 'fd00:7::1')
   t.equal(first(['fd00:8::1']), 'fd00:8::1', 'which was used before')
   t.equal(first(['2001:db8::1']), 'fd00:7::1', 'unless there is a better one now')
+
   t.equal(chooseInterfaces([global, IPV6], []).chosen[0]?.address, '2001:db8::1')
   const { zone: _, ...unnamed } = local
   t.equal(chooseInterfaces([unnamed], []).chosen[0]?.beaconsTo, 'ff02::1%eth0')
@@ -255,6 +260,7 @@ t.test('an address is enough if the system lists no interfaces', async (t) => {
       throw new NetworkError('cannot list the network interfaces')
     },
   }
+
   for (const [wanted, chosen] of [
     ['127.0.0.1', 'lo 127.0.0.0/8 127.255.255.255'],
     ['192.168.7.9', 'unlisted 0.0.0.0/0 255.255.255.255'],
@@ -266,6 +272,7 @@ t.test('an address is enough if the system lists no interfaces', async (t) => {
     const all = choice.chosen.map((one) => `${one.name} ${networkOf(one)} ${one.beaconsTo}`)
     t.same(all, [chosen], wanted)
   }
+
   const two = ['10.1.0.1', '10.2.0.1']
   t.equal(chooseInterfaces(listInterfaces(host, two), two).chosen.length, 2)
   for (const wanted of [[], ['eth0'], ['!127.0.0.1'], ['10.0.0.0/8'], ['10.*'], ['fd00::1']]) {

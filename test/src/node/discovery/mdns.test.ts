@@ -44,9 +44,11 @@ t.test('two nodes find each other, and the goodbye is reported', async (t) => {
   const world = new World()
   const [alice, bob] = [new Tested(world), new Tested(world, { uuid: BOB })]
   t.equal(alice.discovery.pollTimeout(), Number.POSITIVE_INFINITY)
+
   await alice.discovery.start(whereabouts(world, 1_001))
   await world.advance(60_000)
   t.same(alice.told, [])
+
   await bob.discovery.start(whereabouts(world, 1_002))
   await world.settle()
   t.same(alice.told, ['b at tcp://127.0.0.1:1002'], 'at once')
@@ -58,11 +60,13 @@ t.test('two nodes find each other, and the goodbye is reported', async (t) => {
     errors: 0,
     instances: [{ uuid: BOB, port: 1_002 }],
   })
+
   await bob.discovery.stop()
   await world.settle()
   t.equal(alice.told.at(-1), 'goodbye b')
   t.equal(bob.discovery.pollTimeout(), Number.POSITIVE_INFINITY)
   t.same(bob.discovery.diagnostics(), [], 'it is on no interface any more')
+
   await alice.discovery.stop()
   await alice.discovery.stop()
 })
@@ -146,6 +150,7 @@ t.test('a neighbour on the same cable may have another subnet (mdns.md 7)', asyn
   const card = { ...ipv4, name: 'eth0', address: '10.1.0.1', netmask: '255.255.255.0' }
   const bridge = { ...ipv4, name: 'podman0', address: '10.88.0.1', netmask: '255.255.0.0' }
   world.interfaces = [card, bridge]
+
   const host = world.host()
   const open: MulticastDns['open'] = async (options, handlers) => ({
     ...(await host.multicastDns.open(options, handlers)),
@@ -154,10 +159,12 @@ t.test('a neighbour on the same cable may have another subnet (mdns.md 7)', asyn
   const alice = new Tested(world, { host: { ...host, multicastDns: { open } } })
   const at = whereabouts({ interfaces: [card] }, 1_001)
   await alice.discovery.start(at)
+
   await new Tested(world, { uuid: BOB }).discovery.start(at)
   const packet = world.packets.at(-1) as MdnsPacket
   await world.settle()
   alice.told.length = 0
+
   for (const address of ['10.88.0.7', '192.168.7.1']) {
     const answers = packet.answers.map((one) => (one.type === 'A' ? { ...one, address } : one))
     world.multicast({ ...packet, answers }, { address, port: 5_353 })
@@ -172,9 +179,11 @@ t.test('a taken port does no harm, and is tried less and less often', async (t) 
   const alice = new Tested(world)
   await alice.discovery.start(whereabouts(world, 1_001))
   t.match(alice.state, { open: false, opened: 0, errors: 1, lastError: 'EADDRINUSE' })
+
   alice.discovery.handleExit({ uuid: BOB, cause: 'link' }, world.now)
   await world.advance(0)
   alice.discovery.handleTimeout(world.now)
+
   const tries: number[] = []
   let errors = 1
   world.troubleMdns(new Error('nobody hears it'))
@@ -187,6 +196,7 @@ t.test('a taken port does no harm, and is tried less and less often', async (t) 
     t.equal(alice.state.errors, ++errors)
   }
   t.same(tries, [1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 60_000, 60_000])
+
   world.mdnsError = undefined
   await world.advance(60_000)
   alice.discovery.handleTimeout(world.now)

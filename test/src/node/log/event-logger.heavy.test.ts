@@ -39,6 +39,7 @@ t.test('a collector gets the events of a node from start to stop', async (t) => 
   bob.join('EARLY')
   await Promise.all([alice.start(), bob.start()])
   await world.advance(1_000)
+
   bob.join('CHAT')
   bob.leave('CHAT')
   await world.advance(1_000)
@@ -47,6 +48,7 @@ t.test('a collector gets the events of a node from start to stop', async (t) => 
   bob.log('warning', 'it is hot', { celsius: 31 })
   bob.log('debug', 'not this')
   await world.advance(1_000)
+
   t.match(bob.diagnostics().log, {
     level: 'info',
     publish: true,
@@ -55,6 +57,7 @@ t.test('a collector gets the events of a node from start to stop', async (t) => 
     collectors: [{ endpoint: AT, state: 'connected', sent: 8, dropped: 0 }],
   })
   t.match(alice.diagnostics().log, { level: 'off', records: 0, kept: 0, collectors: [] })
+
   const { endpoint } = bob
   await stopped(world, bob)
   await world.advance(1_000)
@@ -69,6 +72,7 @@ t.test('a collector gets the events of a node from start to stop', async (t) => 
     'info stop',
     'warning text it is hot',
   ])
+
   const records = recordsOf(events)
   const about = (name: string) => records.filter(({ event }) => nameOfEvent(event) === name)
   t.same(about('enter')[0]?.fields, { name: 'alice', endpoint: alice.endpoint })
@@ -88,9 +92,11 @@ t.test('a changed level applies to connected collectors at once', async (t) => {
   const bob = new Lyre({ name: 'bob' }, world.host())
   await Promise.all([alice.start(), bob.start()])
   await world.advance(1_000)
+
   t.equal(bob.logLevel, 'off')
   bob.log('error', 'unheard')
   t.match(bob.diagnostics().log, { records: 0, collectors: [] })
+
   bob.logLevel = 'debug'
   bob.log('debug', 'a detail')
   await world.advance(1_000)
@@ -101,6 +107,7 @@ t.test('a changed level applies to connected collectors at once', async (t) => {
   bob.log('error', 'unheard')
   await world.advance(1_000)
   t.same(linesOf(events, bob.uuid), ['debug text a detail', 'error text heard'])
+
   for (const level of ['loud', '', 'OFF', undefined]) {
     t.throws(() => {
       bob.logLevel = level as 'off'
@@ -152,10 +159,12 @@ t.test('invalid arguments are a UsageError, and odd values are converted', async
   ]) {
     t.throws(() => log(...given), { name: 'UsageError' }, JSON.stringify(given))
   }
+
   const circle: { self?: unknown } = {}
   circle.self = circle
   lyre.log('info', 'x'.repeat(100_000), circle)
   t.equal(lyre.diagnostics().log.records, 1)
+
   for (const log of ['info', { level: 'loud' }, { publish: 1 }, { levels: 'info' }]) {
     t.throws(() => new Lyre({ log } as LyreOptions, new World().host()), { name: 'UsageError' })
   }
@@ -197,6 +206,7 @@ t.test('a diagnostics channel gets all events at any level', async (t) => {
   const bob = new Lyre({ name: 'bob', log: quiet }, world.host())
   await Promise.all([alice.start(), bob.start()])
   await world.advance(1_000)
+
   bob.log('debug', 'a detail', { of: 'something' })
   t.match(bob.diagnostics().log, { publish: false, records: 0, kept: 0, collectors: [] })
   const ours = said.filter(({ node }) => node === bob.uuid)
@@ -213,6 +223,7 @@ t.test('a diagnostics channel gets all events at any level', async (t) => {
       },
     ],
   )
+
   const traces = ours.filter(({ event }) => event === 'trace')
   t.ok(traces.some(({ text }) => text.startsWith('discovered: ')))
   t.ok(
@@ -230,9 +241,11 @@ t.test('an aborted signal ends a stop that waits for a collector', async (t) => 
     const bob = new Lyre({ name: 'bob', ...INFO }, world.host())
     await Promise.all([alice.start(), bob.start()])
     await world.advance(1_000)
+
     const [raw] = raws as [Raw]
     const ours = (raw.stream as WatchedStream).other as WatchedStream
     ours.stall()
+
     const leaving = new AbortController()
     const began = world.now
     if (aborted === 'before') leaving.abort()
@@ -240,6 +253,7 @@ t.test('an aborted signal ends a stop that waits for a collector', async (t) => 
     const stopping = bob.stop({ lingerMs: 700, signal: leaving.signal }).then(() => {
       overMs = world.now - began
     })
+
     await world.advance(100)
     if (aborted === 'meanwhile') leaving.abort()
     await world.advance(2_000)
@@ -321,9 +335,11 @@ for (const fidelity of FIDELITIES) {
       recordsOf(events).filter(
         ({ node, event }) => node === ada.uuid && nameOfEvent(event) === 'status',
       )
+
     for (let count = 0; count < 10; count++) ada.whisper(ben.uuid, 'hello')
     for (let count = 0; count < 4; count++) ben.whisper(ada.uuid, 'hello')
     await simulation.run(60_000)
+
     const [first, second, ...more] = statuses()
     t.equal(more.length, 0)
     t.match(first, { level: 3, text: 'peers: 2', peer: undefined })
@@ -334,12 +350,14 @@ for (const fidelity of FIDELITIES) {
     t.ok(roundTripMinMs > 0 && roundTripMinMs <= roundTripMs && roundTripMs <= roundTripMaxMs)
     t.match(second?.fields, { sent: 0, received: 0 }, 'what was told before is not told again')
     t.equal((second?.timeMs ?? 0) - (first?.timeMs ?? 0), 30_000)
+
     simulation.crash(ben)
     for (let count = 0; count < 5; count++) ada.whisper(ben.uuid, 'are you there?')
     await simulation.run(60_000)
     const [third, fourth] = statuses().slice(2)
     t.match(third?.fields, { peers: 2, evasive: 1 })
     t.match(fourth?.fields, { peers: 1, evasive: 0, dropped: 5 })
+
     ada.logLevel = 'warning'
     await simulation.run(60_000)
     t.equal(statuses().length, 4, 'nobody wants to know')
@@ -398,6 +416,7 @@ t.test('the status has no timer if the level excludes it', async (t) => {
     bytesMax: 1_000,
     ...OPEN,
   } as const
+
   for (const level of ['off', 'warning', 'info'] as const) {
     const options = { ...quiet, uuid: '1'.repeat(32), name: 'bob', level }
     const observer = new Observer(world.host(), options, handlers)
@@ -405,9 +424,11 @@ t.test('the status has no timer if the level excludes it', async (t) => {
       now = ms
       observer.handleTimeout(ms)
     }
+
     observer.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
     handleTimeout(0)
     t.equal(observer.pollTimeout(), Number.POSITIVE_INFINITY, 'nothing leaves')
+
     const said: Observation[] = []
     world.channels.set('lyre:status', said)
     handleTimeout(1_000)
@@ -416,10 +437,12 @@ t.test('the status has no timer if the level excludes it', async (t) => {
     t.same(said, [])
     handleTimeout(31_000)
     t.match(said, [{ level: 'info', event: 'status', text: 'peers: 0', fields: { peers: 0 } }])
+
     world.channels.delete('lyre:status')
     handleTimeout(61_000)
     t.equal(observer.pollTimeout(), Number.POSITIVE_INFINITY)
   }
+
   t.same(calls, [1_000, 31_000, 1_000, 31_000, 1_000, 31_000])
 })
 
@@ -572,27 +595,32 @@ t.test('level off closes the connections and keeps the records (log.md 5.8)', as
   const bob = new Lyre({ name: 'bob', log: { level: 'error' } }, world.host())
   await Promise.all([alice.start(), bob.start()])
   await world.advance(1_000)
+
   bob.log('error', 'one')
   bob.logLevel = 'off'
   await world.advance(1_000)
   t.same(linesOf(first.events, bob.uuid), ['error text one'], 'what was said just before left')
   t.match(bob.diagnostics().log, { kept: 1, collectors: [] })
   t.equal(first.receiver.diagnostics().connections, 0)
+
   await Promise.all([world.settle(), first.receiver.stop()])
   const second = await receiverOf(world)
   const carl = new Lyre({ name: 'carl', ...COLLECTOR }, world.host())
   await carl.start()
   await world.advance(10_000)
   t.same(second.events, [], 'nothing leaves')
+
   bob.logLevel = 'error'
   bob.log('error', 'two')
   await world.advance(10_000)
   t.same(linesOf(second.events, bob.uuid), ['error text one', 'error text two'])
+
   const stopping = bob.stop()
   bob.logLevel = 'off'
   await world.advance(2_000)
   await stopping
   t.match(bob.diagnostics(), { state: 'stopped', log: { kept: 2, collectors: [] } })
+
   await bob.start()
   await world.advance(1_000)
   t.equal(second.receiver.diagnostics().connections, 0)

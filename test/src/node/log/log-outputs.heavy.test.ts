@@ -12,6 +12,7 @@ function create(t, world = {}) {
   t.teardown(() => simulation.stop())
   const lines = []
   const warnings = []
+
   return {
     ...{ simulation, lines, warnings },
     texts: () =>

@@ -46,12 +46,14 @@ t.test('a collector gets kept records first, then new ones', async (t) => {
   const world = new World()
   const raws = await collectorAt(world)
   const sender = senderOf(world)
+
   sender.log(entryOf('before'))
   t.ok(announce(sender))
   const raw = await subscribe(world, raws)
   sender.log(entryOf('after'))
   sender.log(entryOf('debug', { level: 4 }))
   await world.settle()
+
   t.match(recordsOf(raw), [
     { node: NODE, epoch: EPOCH, timeMs: EPOCH, sequence: 1, text: 'before' },
     { sequence: 2, text: 'after' },
@@ -61,6 +63,7 @@ t.test('a collector gets kept records first, then new ones', async (t) => {
     kept: 3,
     collectors: [{ endpoint: AT, state: 'connected', lastError: null, sent: 2, dropped: 0 }],
   })
+
   await stopped(world, sender)
   t.equal(sender.pollTimeout(), Number.POSITIVE_INFINITY)
   sender.log(entryOf('too late'))

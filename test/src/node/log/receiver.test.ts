@@ -25,6 +25,7 @@ t.test('records of two nodes are put in one order', async (t) => {
       sender.log(entryOf(`${index} ${count}`))
     }
   }
+
   for (const sender of senders) announce(sender)
   await world.advance(60)
   t.same(lines(), ['0 1', '0 2', '0 3', '1 1', '1 2', '1 3'])
@@ -34,6 +35,7 @@ t.test('records of two nodes are put in one order', async (t) => {
     timeMs: EPOCH + 1,
     offsetMs: 0,
   })
+
   senders[1]?.log(entryOf('one'))
   world.now += 1
   senders[0]?.log(entryOf('other'))
@@ -41,6 +43,7 @@ t.test('records of two nodes are put in one order', async (t) => {
   t.equal(lines().length, 6, 'they wait for others')
   await world.advance(2)
   t.same(lines().slice(6), ['one', 'other'])
+
   const { nodes, held, connections, endpoints } = receiver.diagnostics()
   t.same(nodes.map(({ name, records, lost }) => `${name} ${records} ${lost}`).sort(), [
     'hall 4 0',
@@ -127,17 +130,21 @@ t.test('only a connection that breaks the protocol is closed', async (t) => {
   const { receiver, lines } = await receiverOf(world, { connectionsMax: 2 })
   const [good, bad] = [nodeAt(world), nodeAt(world)]
   await world.settle()
+
   bad.send(new Uint8Array(40_000))
   await world.settle()
   t.equal(bad.over, 'closed by the peer')
+
   const wrong = nodeAt(world, 'SUB')
   await world.settle()
   t.equal(wrong.over, 'closed by the peer')
   t.equal(receiver.diagnostics().connections, 1)
+
   const more = [nodeAt(world), nodeAt(world)]
   await world.settle()
   t.equal(receiver.diagnostics().connections, 2)
   t.equal([good, ...more].filter(({ over }) => over !== '').length, 1)
+
   const last = more.find(({ over }) => over === '')
   last?.send(ENTER)
   await world.advance(60)
@@ -176,6 +183,7 @@ t.test('a busy node lets others go first, and is read to the end', async (t) => 
   const { receiver } = await receiverOf(world)
   const raw = nodeAt(world)
   await world.settle()
+
   const rest = {
     level: 3,
     event: 16,
@@ -187,11 +195,13 @@ t.test('a busy node lets others go first, and is read to the end', async (t) => 
   const records = Array.from({ length: 1_000 }, (_, index) =>
     encodeLog({ version: 2, ...rest, sequence: index + 1, group: '', text: '', fields: undefined }),
   )
+
   raw.send(...records)
   world.step()
   world.step()
   const { records: count = 0 } = receiver.diagnostics().nodes[0] ?? {}
   t.ok(count > 0 && count < 1_000, `${count} at first`)
+
   await world.settle()
   t.match(receiver.diagnostics().nodes, [{ records: 1_000 }])
   await Promise.all([world.settle(), receiver.stop()])
@@ -214,22 +224,26 @@ t.test('a node that vanished is asked, then closed (log.md 6.10)', async (t) => 
   old.stream = world.host().streams.connect({ address: '127.0.0.1', port: PORT }, old)
   await world.settle()
   t.equal(receiver.diagnostics().connections, 3)
+
   const from = dead.stream as WatchedStream
   from.stall()
   await world.advance(9_000)
   quiet.send(ENTER)
   dead.send(ENTER)
+
   const written = (raw: Raw) => (raw.stream as WatchedStream).writeCount
   const before = [written(quiet), written(old)]
   await world.advance(1_000)
   t.same(lines(), [''], 'what was on its way when it died is lost')
   t.equal(receiver.diagnostics().connections, 3)
+
   await world.advance(9_999)
   t.equal(receiver.diagnostics().connections, 3)
   t.same([written(quiet), written(old)], [(before[0] ?? 0) + 1, before[1]], 'a PONG, and nothing')
   await world.advance(1)
   t.equal(receiver.diagnostics().connections, 2)
   t.match(receiver.diagnostics().counters, { 'does not answer': 1 })
+
   await world.advance(100_000)
   t.same([quiet.over, old.over], ['', ''])
   t.equal(receiver.diagnostics().connections, 2)

@@ -25,20 +25,24 @@ for (const end of ENDS) {
         publish: (_: string, { event }: Observation) => void events.push(event),
       },
     })
+
     const headers = { 'X-ZRELOG': `tcp://*:${PORT}` }
     const lyre = new Lyre({ headers, log: { level: 'info' } }, host)
     await lyre.start()
     await world.advance(1_000)
+
     const pacer = Pacer.of(lyre) as Pacer
     const addLines = () => {
       for (let count = 0; count < LINE_COUNT; count++) {
         pacer.add({ chars: 1, log: () => lyre.log('info', 'x') })
       }
     }
+
     addLines()
     t.ok(events.length < LINE_COUNT)
     for (const watcher of watchers) watcher(end)
     t.equal(events.indexOf('crash'), LINE_COUNT)
+
     if (end.type !== 'exit') return
     addLines()
     t.equal(events.length, 2 * LINE_COUNT + 1, 'no line waits after the exit')

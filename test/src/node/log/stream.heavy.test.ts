@@ -83,6 +83,7 @@ t.test('lines may be split, be bytes, or be no JSON', (t) => {
     ['info', '7', undefined],
     ['info', '{"level":"LOUD","msg":', undefined],
   ])
+
   for (let count = 0; count < 1_000; count++) stream.write('x'.repeat(1_000))
   stream.end()
   t.equal(log.said.at(-1)?.[1].length, 262_144, 'what never ends takes no more memory than that')

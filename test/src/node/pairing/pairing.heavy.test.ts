@@ -184,6 +184,7 @@ t.test('wrong arguments are refused without repeating the code', async (t) => {
     pairWith('123456', { name: 'x'.repeat(256) }),
     /name has to be a string of at most/,
   )
+
   const formerKey = 'a.key' as unknown as NetworkKey
   await t.rejects(pairWith('123456', { formerKey }), /formerKey has to be a NetworkKey/)
   const mistyped = { timeout: 50 } as object
@@ -192,6 +193,7 @@ t.test('wrong arguments are refused without repeating the code', async (t) => {
     /there is no option timeout of pairWith\(\); did you mean timeoutMs/,
   )
   await t.rejects(pairWith('123456', { timeoutMs: 0 }), /timeoutMs has to be an integer from 1/)
+
   await t.rejects(openPairing({ networkKey: KEY, forMs: 0 }), /forMs has to be an integer from 1/)
   await t.rejects(
     openPairing({ networkKey: 'missing.key' }),

@@ -46,9 +46,11 @@ t.test('a parser reads the same values from a registry as metrics() has', async 
   const { ada, bob } = await talk(t)
   const registry = new Registry()
   registerMetrics(ada, registry)
+
   const families = parsePrometheusTextFormat(await registry.metrics())
   const metrics = ada.metrics()
   t.same(families.map(({ name }) => name).sort(), Object.keys(METRICS).sort())
+
   for (const family of families) {
     const metric = metrics[family.name as keyof typeof METRICS]
     t.match(family, { help: metric.help, type: metric.type.toUpperCase() })
@@ -68,6 +70,7 @@ t.test('a parser reads the same values from a registry as metrics() has', async 
       t.same(read, told, family.name)
     }
   }
+
   const peers = families.find(({ name }) => name === 'lyre_peer_quiet_seconds')
   t.match(peers?.metrics, [{ labels: { peer: bob.uuid, name: bob.name } }])
 })

@@ -15,9 +15,11 @@ t.test('a problem begins, changes and ends, and keeps its age meanwhile', async 
   const { time, problems, events } = create()
   problems.raise(t, 'probe', 'no answer', { subject: 'i2c' })
   t.same(events(), ['no answer'])
+
   time.now = 700
   problems.raise(t, 'probe', 'no answer', { subject: 'i2c' })
   t.same(events(), [])
+
   const end = problems.raise(t, 'probe', 'unplugged', { subject: 'i2c' })
   t.same(problems.list(), [
     {
@@ -30,8 +32,10 @@ t.test('a problem begins, changes and ends, and keeps its age meanwhile', async 
     },
   ])
   t.same(events(), ['unplugged'])
+
   end()
   t.same(events(), ['unplugged over'])
+
   problems.raise(t, 'probe', 'again', { subject: 'i2c' })
   end()
   t.same(events(), ['again'], 'an old function ends no new problem')

@@ -41,6 +41,7 @@ t.test('the text of a key survives variables, editors and encodings', async (t) 
   const base64 = Buffer.from(TEXT).toString('base64')
   const wide = Buffer.from(`\ufeff${TEXT}`, 'utf16le')
   const file = join(t.testdir({}), 'key')
+
   for (const [form, content] of Object.entries({
     'carriage returns': TEXT.replaceAll('\n', '\r'),
     'backslash-n': TEXT.replaceAll('\n', '\\n'),

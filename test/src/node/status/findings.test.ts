@@ -308,22 +308,26 @@ t.test('problems of gossip and its hubs are found', async (t) => {
   const hub = { endpoint: 'tcp://10.1.0.5:5671', leases: null } as const
   const of = (more: Partial<GossipDiagnostics>) =>
     node({ interface: null, beacon: null, gossip: gossip(more) })
+
   const lost = of({ hubs: [{ ...hub, state: 'waiting', lastError: 'connect ECONNREFUSED' }] })
   t.match(findingsOf(lost)[0], {
     code: 'hub-unreachable',
     severity: 'problem',
     seen: 'the hub tcp://10.1.0.5:5671 cannot be reached: connect ECONNREFUSED',
   })
+
   const early = of({ hubs: [{ ...hub, state: 'dialling', lastError: null }] })
   t.match(findingsOf(early)[0]?.seen, /it has not answered yet$/)
   const own = of({ hubs: [{ ...hub, state: 'self', lastError: 'it is this node itself' }] })
   t.same(summary(own), ['warning hub-alone', 'note beacons-off', 'ok hub-connected'])
+
   const connected = [{ ...hub, state: 'connected', leases: true, lastError: null } as const]
   t.same(summary(of({ hubs: connected })), [
     'warning hub-alone',
     'note beacons-off',
     'ok hub-connected',
   ])
+
   const { told } = gossip({})
   const curve = {
     hubs: connected,
@@ -547,6 +551,7 @@ t.test('neighbours on an unused interface are named, with the flag', async (t) =
   }
   const elsewhere = (of: Evidence) =>
     findingsOf(of).filter(({ code }) => /elsewhere|only-own|foreign/.test(code))
+
   const tun0 = at('tun0', '10.8.0.1')
   t.match(elsewhere(node({ beacon: by('tun0') }, [LO, ETH0, tun0])), [
     {
@@ -556,12 +561,15 @@ t.test('neighbours on an unused interface are named, with the flag', async (t) =
       remedy: "use tun0 too: --interface eth0 --interface tun0, or interface: ['eth0', 'tun0']",
     },
   ])
+
   const windows = at('vEthernet (WSL)', '172.20.0.1')
   const [quoted] = elsewhere(node({ beacon: by(windows.name) }, [ETH0, windows], ['eth0']))
   t.match(quoted, { seen: /eth0 was asked for$/, remedy: /--interface 'vEthernet \(WSL\)',/ })
+
   t.match(elsewhere(node({ beacon: by('eth0') })), [{ code: 'only-own-beacons' }], 'it is used now')
   const known = node({ beacon: by('tun0'), peers: [peer({ state: 'entered' })] })
   t.notMatch(elsewhere(known), [{ code: 'neighbours-elsewhere' }])
+
   const heardThere = chooseInterfaces([ETH0, DOCKER0], [], { heard: ['172.17.0.1'] })
   const codes = summary(node({ interface: heardThere }))
   t.notMatch(codes.join(), 'only-virtual')

@@ -61,9 +61,11 @@ for (const fidelity of ['wire', 'message'] as const) {
     t.equal(value(before.lyre_peers, { state: 'entered' }), 1)
     t.equal(value(before.lyre_enters_total), 1)
     t.equal(value(before.lyre_epochs_total, { direction: 'out' }), 1)
+
     for (let count = 0; count < 10; count++) ada.whisper(bob.uuid, 'hello')
     ada.shout('CHAT', ['a', 'bc'])
     await simulation.run(1_000)
+
     const [sent, received] = [ada.metrics(), bob.metrics()]
     for (const [metrics, direction] of [
       [sent, 'out'],
@@ -77,6 +79,7 @@ for (const fidelity of ['wire', 'message'] as const) {
       t.equal(value(metrics.lyre_message_bytes_total, of), 110)
       t.equal(value(metrics.lyre_message_bytes_total, { direction, command: 'shout' }), 14)
     }
+
     t.equal(value(sent.lyre_contents_sent_total), 11)
     t.equal(value(sent.lyre_contents_total, { outcome: 'confirmed' }), 11)
     t.equal(value(sent.lyre_queue_messages), 0)
@@ -102,11 +105,13 @@ t.test('each sample has the labels of its metric, and no duplicate', async (t) =
   ada.report('door-jammed', 'oil it')
   serve(bob, defineService('lamp'), { on() {} })
   use(ada, defineService('lamp')).on()
+
   for (const lyre of [ada, bob]) {
     simulation.disk(lyre).writeFile(`/${lyre.name}`, 'text')
     offers(lyre, 'FILES', (offer) => offer.fetch({ to: '/in' }))
     await simulation.runUntil(publish(lyre, 'FILES', [`/${lyre.name}`]))
   }
+
   const open = (lyre: Lyre) => simulation.runUntil(openFeed(lyre, 'readings', { memory: true }))
   await simulation.runUntil((await open(ada)).append(21))
   void (await open(bob)).read(() => undefined)
@@ -114,6 +119,7 @@ t.test('each sample has the labels of its metric, and no duplicate', async (t) =
   const { connect } = new Broker(simulation)
   void bridgeMqtt(ada, { url: 'mqtt://broker', site: 'house', groups: ['CHAT'], connect })
   await simulation.run(60_000)
+
   for (const [name, metric] of Object.entries(ada.metrics())) {
     const told = metric.samples.map(({ labels }) => labels)
     t.ok(told.length > 0 || name === 'lyre_refusals_total', `${name} has samples`)
@@ -187,6 +193,7 @@ t.test('a status covers the time since the last one, metrics cover all', async (
   const none = { peers: 0, evasive: 0, lost: 0, dropped: 0 }
   const nothing = { roundTrips: 0, lagMaxMs: 0, sent: 0, received: 0, dropped: 0 }
   t.strictSame(meter.status(none), { peers: 0, evasive: 0, ...nothing })
+
   for (const roundTripMs of [4, 1, 1.00049]) {
     meter.handleLink(1, { type: 'measured', roundTripMs }, undefined)
   }
@@ -200,12 +207,14 @@ t.test('a status covers the time since the last one, metrics cover all', async (
     ...{ roundTripMinMs: 1, roundTripMs: 2, roundTripMaxMs: 4 },
     ...{ lagMaxMs: 1_500, sent: 5, received: 7, dropped: 3 },
   })
+
   meter.handleLink(1, { type: 'measured', roundTripMs: 2 }, undefined)
   meter.traffic.sent.shout.messages = 4
   t.strictSame(meter.status({ ...none, lost: 1, dropped: 2 }), {
     ...{ peers: 0, evasive: 0, ...nothing, roundTrips: 1, sent: 1 },
     ...{ roundTripMinMs: 2, roundTripMs: 2, roundTripMaxMs: 2 },
   })
+
   const lyre = new Simulation({ seed: 1 }).createLyre({ name: 'ada' })
   const { count, sum } = histogram(meter.metrics(lyre.diagnostics()).lyre_round_trip_seconds)
   t.equal(count, 4)

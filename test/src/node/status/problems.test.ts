@@ -42,14 +42,17 @@ t.test('a peer tells its status and each change, but only while it is asked', as
   const whispers = () => bob.diagnostics().messages.sent
   const seen = []
   ada.on('whisper', () => seen.push('whisper')).on('value', () => seen.push('value'))
+
   bob.report('first', 'one')
   await simulation.run(5_000)
   t.equal(whispers(), 0)
+
   const watch = ada.watchStatus()
   t.has(watch.list(), [{ peer: { name: 'bob' }, state: 'pending' }])
   await simulation.run(1_000)
   t.has(watch.list(), [{ state: 'known', version: null, problems: [{ code: 'first' }] }])
   t.ok(watch.list()[0].problems[0].ageMs >= 5_990, 'ages go on')
+
   const before = whispers()
   for (let index = 0; index < 100; index++) {
     bob.report('second', `${index}`)
@@ -57,6 +60,7 @@ t.test('a peer tells its status and each change, but only while it is asked', as
   }
   await simulation.run(60_000)
   t.same([watch.list()[0].problems[1].text, whispers() - before], ['99', 3])
+
   watch.close()
   await simulation.run(1_000)
   bob.report('third', 'unasked')

@@ -37,12 +37,14 @@ for (const fidelity of FIDELITIES) {
       for (const word of ['link dial', 'link up', 'out hello 1', 'in hello 1', 'confirmed 1']) {
         t.ok(words.includes(word), word)
       }
+
       ada.whisper(bob.uuid, ['hello', 'bob'])
       bob.join('CHAT')
       bob.whisper(ada.uuid, 'hello ada')
       await simulation.run(1_000)
       const talk = told.splice(0)
       t.same(talk.map(tell).sort(), ['confirmed 2', 'in join 2', 'in whisper 3', 'out whisper 2'])
+
       const out = talk.find((event) => tell(event) === 'out whisper 2')
       t.match(out, { type: 'message', message: { type: 'whisper' }, connection: 1 })
       if (out?.type === 'message' && out.message.type === 'whisper') {
@@ -55,6 +57,7 @@ for (const fidelity of FIDELITIES) {
       }
       const times = talk.map(({ time }) => time)
       t.same(times, [...times].sort())
+
       await Promise.all([ada.stop(), simulation.run(3_000)])
       const goodbye = told.find((event) => tell(event) === 'out goodbye 3')
       t.equal(goodbye?.peer, bob.uuid, 'it is known who is told goodbye')

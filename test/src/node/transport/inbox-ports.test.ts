@@ -37,14 +37,18 @@ t.test('an inbox keeps its port if that is free', async (t) => {
     const { port } = await ports.listen(address, range, open)
     return port
   }
+
   t.equal(await listen('10.0.0.1'), 40_001)
   t.equal(await listen('10.0.0.2'), 40_001, 'peers and firewalls know it')
+
   taken.add(40_001)
   t.equal(await listen('10.0.0.3'), 40_002)
   taken.delete(40_001)
   t.equal(await listen('10.0.0.3'), 40_002, 'there it was this one')
+
   t.equal(await listen('10.0.0.1', { from: 7_000, to: 7_005 }), 7_000, 'it has to be of the range')
   t.equal(await listen('10.0.0.4', { from: 6_000, to: 7_005 }), 7_000)
+
   for (let index = 0; index < 100; index++) await listen(`10.1.0.${index}`)
   taken.add(7_000)
   t.not(await listen('10.0.0.3'), 40_002, 'not for ever')

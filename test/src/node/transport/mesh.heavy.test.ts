@@ -69,6 +69,7 @@ class Tested {
       keptBytesMax: 2 ** 26,
       progressMs: 1_000,
     }
+
     this.host = world.host()
     this.mesh = new Mesh(
       this.host,
@@ -182,12 +183,14 @@ t.test('an inbox names itself by byte 1 and its uuid', async (t) => {
   const world = new World()
   const { mesh } = new Tested(world, ALICE)
   const port = await mesh.listen(ADDRESS, ANY)
+
   const mechanism = new NullMechanism({ socketType: 'DEALER', identity: new Uint8Array(0) })
   const zmtp = new ZmtpConnection({ socketType: 'DEALER', mechanism, limits: ZMTP_LIMITS }, 0)
   let stream: Stream | undefined
   const flush = () => {
     for (let part = zmtp.pollOutput(); part; part = zmtp.pollOutput()) stream?.write(part)
   }
+
   let identity = ''
   stream = world.host().streams.connect(
     { address: ADDRESS, port },
@@ -203,6 +206,7 @@ t.test('an inbox names itself by byte 1 and its uuid', async (t) => {
       close() {},
     },
   )
+
   await world.settle()
   t.equal(identity, `01${ALICE}`)
 })
@@ -369,11 +373,13 @@ inAllWays('small and large messages arrive unchanged', async (t, world) => {
   const { alice, bob } = await pair({}, world)
   bob.greet(1)
   await world.settle()
+
   const came: string[] = []
   const wanted: string[] = []
   alice.act = (_connection, message) => {
     if (message.type === 'whisper') came.push(message.content.map(digest).join())
   }
+
   let size = 0
   for (let turn = 0; turn < 60; turn++) {
     for (let count = turn % 7; count >= 0; count--) {
@@ -388,6 +394,7 @@ inAllWays('small and large messages arrive unchanged', async (t, world) => {
     else await world.settle()
     if (turn % 4 === 2) alice.mesh.resume(-1)
   }
+
   alice.mesh.resume(-1)
   await world.settle()
   t.ok(came.join() === wanted.join(), `${came.length} of ${wanted.length} came`)
@@ -400,6 +407,7 @@ t.test('messages to many peers leave unchanged, however slow those are', async (
   const others = 'bcdef'.split('').map((letter) => new Tested(world, letter.repeat(32)))
   const hashes = others.map(() => createHash('sha256'))
   const wanted = others.map(() => createHash('sha256'))
+
   for (const [index, other] of others.entries()) {
     const port = await other.mesh.listen(ADDRESS, ANY)
     alice.mesh.dial(index + 1, `tcp://${ADDRESS}:${port}`)
@@ -412,6 +420,7 @@ t.test('messages to many peers leave unchanged, however slow those are', async (
   await world.settle()
   for (const index of others.keys()) alice.greet(index + 1)
   await world.settle()
+
   for (let turn = 0; turn < 400; turn++) {
     for (const index of others.keys()) {
       const stream = dialled[index]?.other
@@ -428,6 +437,7 @@ t.test('messages to many peers leave unchanged, however slow those are', async (
     }
     world.step()
   }
+
   for (const { other } of world.streams) other?.resume()
   await world.settle()
   const hex = (list: typeof hashes) => list.map((hash) => hash.digest('hex'))
@@ -511,6 +521,7 @@ inAllWays(
     await world.settle()
     t.equal(alice.told.at(-1), '-1 whisper 4')
     t.match(bob.told.at(-1), /^1 lost/)
+
     const { contact } = alice.changes.find(({ type }) => type === 'up') as LinkChange & {
       type: 'up'
     }
@@ -521,6 +532,7 @@ inAllWays(
     await world.settle()
     t.match(alice.changes.at(-1), { contact: { continues: true, told: 4, read: 7 } })
     t.match(bob.changes.at(-1), { contact: { continues: true, told: 7, read: 4 } })
+
     bob.mesh.write(2)
     await world.settle()
     t.same(

@@ -56,23 +56,28 @@ t.test('subscriptions add up, and a key is wanted until the last one is withdraw
   const [ada, bob] = nodes
   const [heard, messages] = [listen(bob), tap(bob)]
   await simulation.run(2_000)
+
   // The owner takes part only after it has met the reader.
   for (const key of ['door', 'room/1', 'room/2', 'light']) ada.set(key, 0)
   await simulation.run(500)
   t.same(heard.splice(0), ['door undefined -> 0'])
+
   const [first, second] = [bob.want(['room/*', 'door']), bob.want('room/*')]
   await simulation.run(500)
   t.same(heard.splice(0), ['room/1 undefined -> 0', 'room/2 undefined -> 0'])
+
   first()
   first()
   await simulation.run(500)
   t.same(keysOf(bob), ['door', 'room/1', 'room/2'])
+
   second()
   await simulation.run(500)
   t.same(heard.splice(0), ['room/1 0 -> undefined', 'room/2 0 -> undefined'])
   for (const value of [1, 2, 3]) ada.set('room/1', value)
   await simulation.run(500)
   t.same(messages, [['door'], ['room/1', 'room/2'], ['room/1']], 'the last one takes it back')
+
   bob.want('room/*')
   await simulation.run(500)
   t.same(heard, ['room/2 undefined -> 0', 'room/1 undefined -> 3'])
@@ -115,6 +120,7 @@ t.test('a reader ends with the values that it wants, in any order of events', as
   bob.on('value', ({ key, value }) =>
     value === undefined ? told.delete(key) : told.set(key, value),
   )
+
   for (let round = 0; round < 40; round++) {
     for (let step = 0; step < 6; step++) {
       const subscription = random.pick([...keys, 'a/*'])
@@ -124,11 +130,13 @@ t.test('a reader ends with the values that it wants, in any order of events', as
       ada.set(random.pick(keys), random.pick([round, step, undefined]))
       await simulation.run(random.pick([0, 0.3, 2]))
     }
+
     if (round % 10 === 5) {
       const node = random.pick(nodes)
       await simulation.runUntil(node.stop())
       await node.start()
     }
+
     await simulation.run(2_000)
     const isWanted = ({ key }) =>
       subscriptions.has(key) || (subscriptions.has('a/*') && key.startsWith('a/'))

@@ -56,6 +56,7 @@ t.test('mistakes of the program are errors that name them', async (t) => {
     slow: schema(() => Promise.reject(new Error('late'))),
     broken: schema(() => JSON.parse('{')),
   })
+
   const mistakes = [
     [() => values.set('limit', '1'), 'the value of limit is invalid: no number'],
     [() => values.set('date', new Date(0)), 'invalid: 1970-01-01'],
@@ -74,6 +75,7 @@ t.test('mistakes of the program are errors that name them', async (t) => {
     [() => typedValues(lyre, { '': keys.limit }), 'a key or a pattern'],
     [() => typedValues(lyre, { limit: Number }), 'needs a validator with Standard Schema'],
   ]
+
   for (const [act, message] of mistakes) t.throws(act, { name: 'UsageError', message })
   t.same(lyre.ownValues(), [])
 })

@@ -22,6 +22,7 @@ for (const fidelity of FIDELITIES) {
       simulation.react(({ lyre }, event) => {
         if ('content' in event) strange.push(`${event.type} to ${lyre?.name} at ${simulation.now}`)
       })
+
       field.begin(simulation, {
         machines: simulation.nodes.map(({ machine }) => machine),
         stormMs: 120_000,
@@ -33,6 +34,7 @@ for (const fidelity of FIDELITIES) {
           return lyre.values().length > 0
         },
       })
+
       await Promise.all(nodes.map((node) => node.start()))
       for (let round = 0; round < 25; round++) {
         for (let count = 0; count < 10; count++) {
@@ -45,6 +47,7 @@ for (const fidelity of FIDELITIES) {
         }
         await disturb(simulation, random, nodes, (next) => next.set('a', 'new'))
       }
+
       simulation.heal()
       field.calm()
       await simulation.run(90_000)

@@ -30,9 +30,11 @@ t.test(
     ada.set('temperature', 21.5)
     ada.set('door', { open: true })
     await simulation.run(2_000)
+
     const heard = listen(bob)
     await simulation.run(1_000)
     t.same(heard, ['ada temperature undefined -> 21.5', 'ada door undefined -> {"open":true}'])
+
     ada.set('temperature', 22)
     ada.set('door', undefined)
     await simulation.run(1_000)
@@ -44,8 +46,10 @@ t.test(
       { peer: { name: 'ada' }, key: 'temperature', value: 22, isOld: false },
     ])
     t.ok((bob.values()[0]?.ageMs ?? 0) >= 900)
+
     await Promise.all([ada.stop(), simulation.run(2_000)])
     t.same(heard, ['ada temperature 22 -> undefined'])
+
     await Promise.all([ada.start(), simulation.run(3_000)])
     t.same(known(bob), [['ada', 'temperature', 22]])
   },
@@ -175,11 +179,13 @@ for (const fidelity of FIDELITIES) {
       Lyre,
       Lyre,
     ]
+
     const heard: unknown[] = []
     bob.on('value', ({ key, value }) => heard.push([key, (value as number[] | undefined)?.[0]]))
     await Promise.all([ada.start(), bob.start()])
     ada.set('other', [0])
     await simulation.run(2_000)
+
     simulation.setLinks({ bandwidthBytes: 100_000 })
     const exits: string[] = []
     for (const node of [ada, bob]) node.on('exit', ({ cause }) => exits.push(cause))
@@ -188,6 +194,7 @@ for (const fidelity of FIDELITIES) {
       if (count === 900) ada.set('other', [1])
       await simulation.run(10)
     }
+
     await simulation.run(10_000)
     t.ok(heard.length > 10 && heard.length < 300, `${heard.length} of 1,002 changes`)
     t.same(heard.slice(-1), [['large', 1_000]])

@@ -44,6 +44,7 @@ export class NamedPeer {
     this.#node = node
     this.#target = target
     this.#handleEnd = handleEnd
+
     this.#unreachable = new OverdueTimer(owner.context.host, () => {
       const { uuid, nodeName } = this.#target
       const at = formatTcpAddress({ host: node.addressOf(uuid) ?? nodeName, port })
@@ -52,6 +53,7 @@ export class NamedPeer {
       const text = `a socket cannot reach ${address} of ${nodeName} at ${at}: ${cause}`
       return node.raise('socket-unreachable', text, name)
     })
+
     const own: EndpointOwner = {
       ...owner,
       settings: { ...owner.settings, connectTimeout: owner.settings.connectTimeout || CONNECT_MS },
@@ -68,6 +70,7 @@ export class NamedPeer {
         if (this.#handleEvent(event)) owner.context.host.clock.defer(() => this.#update())
       },
     }
+
     this.#targets.add(target)
     this.#dialler = new Dialler(own, address, async () => {
       this.#host = node.addressOf(this.#target.uuid)
@@ -76,6 +79,7 @@ export class NamedPeer {
       }
       return dialOf({ address: this.#host, port }, own)
     })
+
     this.#update()
     node.woke()
   }

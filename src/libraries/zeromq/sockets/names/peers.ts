@@ -32,6 +32,7 @@ export class NamedPeers implements Endpoint {
     this.#node = node
     this.#owner = owner
     this.#name = name
+
     this.#unbound = new OverdueTimer(owner.context.host, () => {
       const [refusal] = Array.from(this.#values.values()).flatMap(
         (value) => node.refusal('bind', name, value.owner) ?? [],
@@ -43,6 +44,7 @@ export class NamedPeers implements Endpoint {
             'no socket in the network has bound that name: check its spelling, and that the other program runs')
       return node.raise('socket-unbound', `a socket waits for ${this.address}, but ${cause}`, name)
     })
+
     try {
       this.#unfollow = node.follow(NAME_PREFIX, (value) => this.#handleValue(value))
     } catch (error) {

@@ -18,11 +18,13 @@ async function play(seed) {
   const repeat = async (act) => {
     for (;;) await act().catch(() => new Promise((done) => pi.lyre.clock.schedule(5, done)))
   }
+
   for (let life = 0; life < 8; life++) {
     const syncMs = random.pick([0, 0, 20])
     const store = await pi.open({ ...OPTIONS, syncMs })
     const state = await pi.wait(store.journal('state').load())
     if (Number(state ? fromUtf8(state) : 0) < confirmed.state) faults.push('a state is lost')
+
     for (const [kind, entries] of [
       ['own', confirmed.own],
       ['copy', confirmed.copy],
@@ -39,6 +41,7 @@ async function play(seed) {
         if (!isKept) faults.push(`${kind} ${number} is lost`)
       }
     }
+
     const confirm = async (entries, number, entry) => {
       if (syncMs > 0) await store.sync()
       entries.set(number, entry)
@@ -48,6 +51,7 @@ async function play(seed) {
       const { epoch, number } = await store.append(entryOf(text))
       await confirm(confirmed.own, number, { epoch, text })
     }
+
     // The copy of a number is always the same, because a rejected one may have reached the disk.
     const keep = async () => {
       const first =
@@ -60,11 +64,13 @@ async function play(seed) {
       await store.keep(nameOf(1), 'barn', batch)
       await confirm(confirmed.copy, first, { epoch: batch.epoch, text })
     }
+
     const save = async () => {
       const number = ++count
       await store.journal('state').save(utf8(String(number)))
       confirmed.state = number
     }
+
     for (const act of [append, append, keep, save]) void repeat(act)
     for (const fault of [undefined, random.pick(['isFull', 'isBroken', 'isReadOnly']), undefined]) {
       if (fault) pi.disk[fault] = true
@@ -73,6 +79,7 @@ async function play(seed) {
     }
     pi.crash(random.pick(['power', 'power', 'kill']))
   }
+
   return { faults, count: confirmed.own.size }
 }
 

@@ -182,6 +182,7 @@ t.test('the lines of the guide read and switch their devices, also in one bridge
   ]) {
     region.broker.publish(...line.split(' '))
   }
+
   await region.run(100)
   t.same(Object.fromEntries(proxiesAt(ada).map((name) => [name.slice(5), valuesOf(ada, name)])), {
     plug: { LWT: 'Online', Time: '10:01', ENERGY: { Power: 45 }, POWER: 'OFF' },
@@ -192,6 +193,7 @@ t.test('the lines of the guide read and switch their devices, also in one bridge
     'Nexus-TH/1/7': { model: 'Nexus-TH', id: 7, channel: 1, temperature_C: 3.5 },
     'Nexus-TH/9': { model: 'Nexus-TH', id: 9, temperature_C: 20 },
   })
+
   for (const [node, method, args, topic, text] of [
     ['plug', 'POWER', ['ON'], 'cmnd/plug/POWER', 'ON'],
     ['plug', 'POWER', [], 'cmnd/plug/POWER', ''],
@@ -205,6 +207,7 @@ t.test('the lines of the guide read and switch their devices, also in one bridge
     const sent = region.broker.log.findLast((message) => message.topic === topic)
     t.same([sent.text, Boolean(sent.retain)], [text, false], topic)
   }
+
   await publish('tele/plug/LWT', 'Offline')
   await publish('attic/status', 'offline')
   await publish('shellies/one/online', 'false')

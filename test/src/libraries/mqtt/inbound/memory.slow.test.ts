@@ -13,6 +13,7 @@ t.test('nothing remains of proxies that have left', async (t) => {
   stable.set('door', 'open')
   await region.bridge('barn')
   const bridge = await region.bridge('house', { sites: ['barn'], devices: ['tele/+/+'] })
+
   const { lyre } = bridge
   const created = []
   const createSibling = lyre.createSibling.bind(lyre)
@@ -21,9 +22,11 @@ t.test('nothing remains of proxies that have left', async (t) => {
     created.push(new WeakRef(sibling))
     return sibling
   }
+
   const listenerCount = () => LibraryListeners.of(lyre)?.count
   await region.run(5_000)
   const [listeners, filters] = [listenerCount(), broker.filters.length]
+
   for (let round = 0; round < 10; round++) {
     for (let index = 0; index < 5; index++)
       broker.publish(`tele/${round}-${index}/SENSOR`, '{"a":1}')
@@ -40,9 +43,11 @@ t.test('nothing remains of proxies that have left', async (t) => {
     await region.run(5_000)
   }
   t.same([listenerCount(), broker.filters.length], [listeners, filters])
+
   await region.until(stable.stop())
   await region.run(70_000)
   t.same(proxiesAt(ada), [])
+
   // A WeakRef keeps its target until the end of the task.
   await new Promise(setImmediate)
   memory('heapUsed')

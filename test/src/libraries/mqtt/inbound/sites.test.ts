@@ -31,6 +31,7 @@ function announce(broker, node, { uuid = 'a'.repeat(32), status = 'online' } = {
 t.test('a remote node enters, changes, restarts and exits', async (t) => {
   const { region, ada, stable } = await linked(t)
   const members = () => ada.peersInGroup('CHAT').map(({ name }) => name)
+
   stable.set('a/b+#', 12)
   stable.set('photo', Uint8Array.of(1, 2))
   stable.shout('CHAT', ['two', 'frames'])
@@ -38,16 +39,19 @@ t.test('a remote node enters, changes, restarts and exits', async (t) => {
   t.same(valuesOf(ada, 'barn/stable'), { 'a/b+#': 12, photo: Uint8Array.of(1, 2) })
   t.same(ada.heard, ['barn/stable two\nframes'])
   t.ok(members().includes('barn/stable'))
+
   stable.set('photo', undefined)
   stable.leave('CHAT')
   await region.run(100)
   t.same(valuesOf(ada, 'barn/stable'), { 'a/b+#': 12 })
   t.notOk(members().includes('barn/stable'))
+
   region.simulation.crash(stable)
   const again = await region.node('barn', 'stable')
   again.set('fresh', true)
   await region.run(1_500)
   t.same(valuesOf(ada, 'barn/stable'), { fresh: true })
+
   await region.until(again.stop())
   await region.run(8_000)
   t.same(ada.seen.slice(0, 3), ['enter barn/stable', 'exit barn/stable', 'enter barn/stable'])
@@ -61,17 +65,21 @@ t.test('values keep their group and age, whatever the clocks say', async (t) => 
   const stable = await region.node('barn', 'stable')
   bob.leave('CHAT')
   stable.set('door', 'open', { group: 'CHAT', keepMs: 9_000, ageMs: 100_000 })
+
   await region.bridge('barn')
   await region.run(5_000)
   const house = await region.bridge('house', { sites: ['barn'], wallOffsetMs: 3e9 })
   await region.run(500)
+
   const [door] = ada.values('door')
   t.has(door, { value: 'open', group: 'CHAT', keepMs: 9_000 })
   t.ok(Math.abs(door.ageMs - 100_000 - region.simulation.now) < 1_100, `age ${door.ageMs}`)
   t.same(bob.values('door'), [])
+
   await region.until(house.stop())
   await region.run(100)
   t.match(ada.values('door'), [{ isOld: true }])
+
   await region.bridge('house', { sites: ['barn'] })
   await region.run(500)
   t.same(
@@ -163,6 +171,7 @@ t.test('calls keep their results, errors and timeouts', async (t) => {
     hang: () => new Promise(() => signals.push(callContext().signal)),
   }
   serve(stable, lamp, handlers, { onError() {} })
+
   const remote = use(ada, barnLamp, { timeoutMs: 1_000 })
   const args = [{ on: true }, Uint8Array.of(7), null]
   t.strictSame(await region.until(remote.echo(...args, undefined)), args)
@@ -172,6 +181,7 @@ t.test('calls keep their results, errors and timeouts', async (t) => {
     message: /cannot cross/,
   })
   await t.rejects(region.until(remote.echo('x'.repeat(300_000))), { code: 'arguments' })
+
   await t.rejects(region.until(remote.hang()), { name: 'TimeoutError' })
   await region.run(100)
   t.same(
@@ -179,6 +189,7 @@ t.test('calls keep their results, errors and timeouts', async (t) => {
     [true],
     'the remote handler learns of the timeout',
   )
+
   t.equal(await region.until(use(ada, barnLamp, { timeoutMs: 40_000 }).slow()), 'late')
   t.same(region.warnings, [])
 })

@@ -14,6 +14,7 @@ export async function shoutThroughFailovers(t, { sites, count, pauseMs, crashing
     bridges.push(await region.bridge(site, options), await region.bridge(site, options))
   }
   await region.run(8_000)
+
   const sentAt = []
   const crashes = []
   for (let index = 0; index < count; index++) {
@@ -28,11 +29,13 @@ export async function shoutThroughFailovers(t, { sites, count, pauseMs, crashing
     await region.run(pauseMs)
   }
   await region.run(3_000)
+
   const result = { received: 0, duplicates: 0, lostOutside: 0, failoverMs: 0 }
   for (const [to, { heard }] of nodes.entries()) {
     const numbers = new Set(heard.map((shout) => Number(shout.split(' ')[1])))
     result.received += numbers.size
     result.duplicates += heard.length - numbers.size
+
     for (const [index, at] of sentAt.entries()) {
       const from = index % sites.length
       if (from === to) result.duplicates += Number(numbers.has(index))
@@ -45,5 +48,6 @@ export async function shoutThroughFailovers(t, { sites, count, pauseMs, crashing
       else result.failoverMs = Math.max(result.failoverMs, Math.round(at - crash.at))
     }
   }
+
   return { ...result, proxies: nodes.map(proxiesAt) }
 }

@@ -16,11 +16,13 @@ async function evidenceOf(): Promise<Evidence> {
   const [ada, bob] = [simulation.createLyre(), simulation.createLyre()]
   await Promise.all([ada.start(), bob.start()])
   await simulation.run(3_000)
+
   const { interface: choice, beacon, peers, ...more } = ada.diagnostics()
   const [[chosen], [peer]] = [choice?.chosen ?? [], peers]
   if (choice === null || beacon === null || chosen === undefined || peer === undefined) {
     throw new Error('the node is not complete')
   }
+
   const wlan0 = { name: 'wlan0', address: '10.2.0.7' }
   const reasons = ['no answer', 'connect ECONNREFUSED 10.2.0.9:1', 'closed before the handshake']
   return {
