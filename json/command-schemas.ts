@@ -17,7 +17,7 @@ export interface Shape {
 /** A checked command. */
 export interface Command {
   /** The key that names the command, such as `join`. */
-  readonly verb: string
+  readonly type: string
   readonly fields: JsonLine
 }
 
@@ -68,9 +68,9 @@ export function objectOf(shape: Shape): Field {
 /** @param shapes the commands by their names. @throws UsageError if the value is none of them. */
 export function checkCommand(json: unknown, shapes: Readonly<Record<string, Shape>>): Command {
   if (!isRecord(json)) throw new UsageError('a command is a JSON object, such as {"join":"CHAT"}')
-  for (const verb in shapes) {
-    if (!Object.hasOwn(json, verb)) continue
-    return { verb, fields: checkFields(json, shapes[verb] as Shape, 'this command') }
+  for (const type in shapes) {
+    if (!Object.hasOwn(json, type)) continue
+    return { type, fields: checkFields(json, shapes[type] as Shape, 'this command') }
   }
   throw new UsageError(`no such command; the commands are ${Object.keys(shapes).join(', ')}`)
 }

@@ -50,7 +50,7 @@ export function runCommand(
   command: Command,
   signal: AbortSignal,
 ): CommandReply | Promise<CommandReply> {
-  if (command.verb !== 'waitForPeers') return execute(lyre, command)
+  if (command.type !== 'waitForPeers') return execute(lyre, command)
   return waitForPeers(lyre, command.fields, signal)
 }
 
@@ -69,11 +69,11 @@ async function waitForPeers(
   }
 }
 
-function execute(lyre: Lyre, { verb, fields }: Command): CommandReply {
-  const object = fields[verb] as string
+function execute(lyre: Lyre, { type, fields }: Command): CommandReply {
+  const object = fields[type] as string
   const { content } = fields as { content: (string | Uint8Array)[] }
 
-  switch (verb) {
+  switch (type) {
     case 'join':
       lyre.join(object)
       return undefined
@@ -81,17 +81,17 @@ function execute(lyre: Lyre, { verb, fields }: Command): CommandReply {
       lyre.leave(object)
       return undefined
     case 'shout':
-      return { reply: verb, group: object, count: lyre.shout(object, content) }
+      return { reply: type, group: object, count: lyre.shout(object, content) }
     case 'whisper':
       return whisper(lyre, object, content)
     case 'set':
       return void runSet(lyre, fields)
     case 'values':
-      return { reply: verb, values: lyre.values(object || undefined).map(peerValueToJson) }
+      return { reply: type, values: lyre.values(object || undefined).map(peerValueToJson) }
     case 'peers':
-      return { reply: verb, peers: lyre.peers() }
+      return { reply: type, peers: lyre.peers() }
     case 'diagnostics':
-      return { reply: verb, diagnostics: lyre.diagnostics() }
+      return { reply: type, diagnostics: lyre.diagnostics() }
     default:
       return 'stop'
   }

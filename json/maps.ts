@@ -50,10 +50,10 @@ interface ChangeFields extends MapSetOptions, MapSyncOptions {
 }
 
 /** Executes one of MAP_CHANGES. It fails as the method of the map does. */
-export async function changeMap(map: SharedMap, { verb, fields }: Command): Promise<void> {
+export async function changeMap(map: SharedMap, { type, fields }: Command): Promise<void> {
   const { key, value, isBytes, expiresMs, nodes, timeoutMs } = fields as JsonLine & ChangeFields
-  if (verb === 'mapSynced') return map.synced({ nodes, timeoutMs })
-  if (verb === 'mapDelete') return map.delete(key)
+  if (type === 'mapSynced') return map.synced({ nodes, timeoutMs })
+  if (type === 'mapDelete') return map.delete(key)
   return map.set(key, valueOfEntry({ value, isBytes }), { expiresMs })
 }
 

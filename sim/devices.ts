@@ -113,12 +113,12 @@ export function grantedRoles(roles: readonly string[]): string[] {
 
 /** Adds or removes an owner, as `lyre devices recover` does. */
 function appoint(owner: OwnDevice, recovery: SigningPair, id: string, isOwner: boolean): void {
-  const { list, folder, notary } = owner
+  const { list, folder, networkSignatures } = owner
   const base = list.base?.content
   if (base === undefined || base.owners.includes(id) === isOwner) return
   const owners = isOwner ? [...base.owners, id] : base.owners.filter((other) => other !== id)
   const next = { ...base, generation: base.generation + 1, owners }
-  list.add([list.decode(signEntry(notary, recovery, next))])
+  list.add([list.decode(signEntry(networkSignatures, recovery, next))])
   folder.write(list.entries.values())
 }
 

@@ -135,9 +135,9 @@ export class Simulation {
     refuseUnknownOptions('airtime()', options, { subnet: true, reset: true })
     const { subnet, reset = false } = options
     let busiest: Airtime | undefined
-    for (const { name, air } of this.#network.subnets.values()) {
-      if (air === undefined || name !== (subnet ?? name)) continue
-      const airtime = { subnet: name, ...air.measure(isOn(reset)) }
+    for (const { name, channel } of this.#network.subnets.values()) {
+      if (channel === undefined || name !== (subnet ?? name)) continue
+      const airtime = { subnet: name, ...channel.measure(isOn(reset)) }
       if (busiest === undefined || airtime.mean > busiest.mean) busiest = airtime
     }
     if (busiest !== undefined) return busiest

@@ -46,7 +46,7 @@ export function stableIdOf(headers: Peer['headers']): string | undefined {
   return id !== undefined && STABLE_ID.test(id) ? id : undefined
 }
 
-export class Presence {
+export class AbsentPeers {
   /** Since when each quiet peer is quiet, by uuid, in milliseconds since the epoch. */
   readonly #quiet = new Map<string, number>()
   /** By name; the newest is last. */

@@ -2,7 +2,7 @@
 // whole, because repeatedly deleting the first entry of a large Map takes quadratic time.
 
 /** Keeps at least the `count` entries that were set last, and at most twice as many. */
-export class Recent<Key, Value> {
+export class BoundedCache<Key, Value> {
   readonly #count: number
   #newer = new Map<Key, Value>()
   #older = new Map<Key, Value>()

@@ -45,7 +45,7 @@ import { perform, type VisitHooks } from '../shared/subcommand-runner.ts'
 import { defaultName } from '../shared/user-identity.ts'
 import { control, sanitize } from '../terminal/control-characters.ts'
 import { formatCountdown } from '../terminal/durations.ts'
-import { Questions } from '../terminal/prompts.ts'
+import { Prompts } from '../terminal/prompts.ts'
 import { type ListSettings, withDescription, withDeviceKey } from './devices/flags.ts'
 import { acceptInvited, describeAdmitted, serveInvitation } from './devices/invitation.ts'
 import { visitDevices } from './devices/list-change.ts'
@@ -279,19 +279,19 @@ async function receive(
   io: ProcessIo,
 ): Promise<number> {
   const { key: file, replace } = settings
-  const questions = new Questions(io, signal)
+  const prompts = new Prompts(io, signal)
   const { isThere, formerKey } = inspectKeyFile(file)
 
   let device: Admitted | undefined
   try {
-    if (isThere && !replace && !(await mayReplace(file, questions))) return 1
+    if (isThere && !replace && !(await mayReplace(file, prompts))) return 1
     const onAdmitted = (admitted: Admitted): void => {
       device = admitted
     }
-    const { publicKey } = await getKey({ ...settings, formerKey, onAdmitted }, questions, signal)
+    const { publicKey } = await getKey({ ...settings, formerKey, onAdmitted }, prompts, signal)
     printJson({ event: 'paired', time: Date.now(), file, publicKey, ...(device && { device }) })
   } finally {
-    questions.close()
+    prompts.close()
   }
 
   if (device !== undefined) print(`This machine is the device ${describeAdmitted(device)} now.`)
@@ -318,9 +318,9 @@ function hasDeviceFile({ key, deviceKey = `${key}.device` }: Found): boolean {
 }
 
 /** Asks whether the existing key file may be overwritten. */
-async function mayReplace(file: string, questions: Questions): Promise<boolean> {
-  if (!questions.isPerson) throw new UsageError(`${file} exists: --replace replaces the key in it`)
-  const answer = await questions.ask(`${hideSecrets(file)} has a key already. Replace it? (y/n) `)
+async function mayReplace(file: string, prompts: Prompts): Promise<boolean> {
+  if (!prompts.isPerson) throw new UsageError(`${file} exists: --replace replaces the key in it`)
+  const answer = await prompts.ask(`${hideSecrets(file)} has a key already. Replace it? (y/n) `)
   return /^y(es)?$/i.test(answer)
 }
 
@@ -340,7 +340,7 @@ function inspectKeyFile(file: string): {
 /** Runs the pairing. On a terminal, the user can retry a wrong code, and choose between several machines. */
 async function getKey(
   settings: Found & Pick<PairWithOptions, 'formerKey' | 'onAdmitted'>,
-  questions: Questions,
+  prompts: Prompts,
   signal: AbortSignal,
 ): Promise<NetworkKey> {
   const {
@@ -353,7 +353,7 @@ async function getKey(
   } = settings
 
   let { peer: from } = settings
-  let code = await askCode(questions, 'Code on the other machine: ')
+  let code = await askCode(prompts, 'Code on the other machine: ')
 
   for (;;) {
     try {
@@ -364,15 +364,12 @@ async function getKey(
       const { reason, names } = error
       if (reason === 'several') {
         const list = sorted(names).slice(0, 10).join(', ')
-        if (!questions.isPerson) {
+        if (!prompts.isPerson) {
           throw new UsageError(`several machines are pairing: choose one with --peer: ${list}`)
         }
-        from = await questions.ask(`Several machines show a code: ${list}. Which one is yours? `)
-      } else if (reason === 'wrong-code' && questions.isPerson) {
-        code = await askCode(
-          questions,
-          'That code is wrong. The other machine now shows a new one: ',
-        )
+        from = await prompts.ask(`Several machines show a code: ${list}. Which one is yours? `)
+      } else if (reason === 'wrong-code' && prompts.isPerson) {
+        code = await askCode(prompts, 'That code is wrong. The other machine now shows a new one: ')
       } else {
         throw error
       }
@@ -381,10 +378,10 @@ async function getKey(
 }
 
 /** On a terminal, asks again until the answer has six digits. */
-async function askCode(questions: Questions, question: string): Promise<string> {
-  let code = await questions.ask(question)
-  while (questions.isPerson && !/^\d{6}$/.test(code.replaceAll(/[\s-]/g, ''))) {
-    code = await questions.ask('A code has six digits, such as 482 913: ')
+async function askCode(prompts: Prompts, question: string): Promise<string> {
+  let code = await prompts.ask(question)
+  while (prompts.isPerson && !/^\d{6}$/.test(code.replaceAll(/[\s-]/g, ''))) {
+    code = await prompts.ask('A code has six digits, such as 482 913: ')
   }
   return code
 }

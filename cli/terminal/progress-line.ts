@@ -11,7 +11,7 @@ const COLUMNS = 80
 const FREE = 3
 
 /** Redraws itself in the same line. Without a terminal, it draws nothing. */
-export class Bar {
+export class ProgressLine {
   readonly #stream: WriteStream | undefined
   #isDrawn = false
 

@@ -10,7 +10,7 @@ import { type BadLine, readLines } from './line-reader.ts'
 const ANSWER_BYTES_MAX = 4_096
 
 /** Questions with answers of one line. They go to standard error, because standard output is for results. */
-export class Questions {
+export class Prompts {
   /** Whether the input is a terminal, so that a question can be repeated. */
   readonly isPerson: boolean
   readonly #errors: Writable

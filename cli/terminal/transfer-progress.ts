@@ -1,7 +1,7 @@
 // The progress of a transfer: a bar with the amount, the speed and the time left.
 
 import { formatTimeLeft } from './durations.ts'
-import { Bar } from './progress-line.ts'
+import { ProgressLine } from './progress-line.ts'
 
 /** The speed is averaged over this window, so that it follows changes in the network. */
 const WINDOW_MS = 5_000
@@ -17,7 +17,7 @@ interface Amount {
 /** Draws the progress on a terminal. */
 export class ProgressBar {
   readonly #network: { readonly now: number }
-  readonly #bar = new Bar({ shown: true })
+  readonly #bar = new ProgressLine({ shown: true })
   #drawnAt = Number.NEGATIVE_INFINITY
   #samples: { readonly at: number; readonly bytes: number }[] = []
 

@@ -4,9 +4,9 @@
 import { concatenate, fromHex, toHex } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import type { Prove } from '../zmtp/session-mechanism.ts'
-import { Standing } from './effective-rights.ts'
+import { EffectiveRights } from './effective-rights.ts'
 import { type Base, decodeEntry, type Entry, isGenuine } from './list-entries.ts'
-import type { Notary } from './signatures.ts'
+import type { NetworkSignatures } from './signatures.ts'
 
 /** The most entries that one owner may sign, not counting those that the base keeps. CHANGES_MAX is the limit without revocations. */
 const SIGNED_MAX = 4_096
@@ -61,7 +61,7 @@ export class DeviceList {
   readonly #prove: Prove
   #entries: ReadonlyMap<string, Entry> = new Map()
   #base: Entry<Base> | undefined
-  #standing = new Standing(undefined, [])
+  #effectiveRights = new EffectiveRights(undefined, [])
   #hash: string
 
   constructor(prove: Prove, network: string) {
@@ -79,8 +79,8 @@ export class DeviceList {
     return this.#base
   }
 
-  get standing(): Standing {
-    return this.#standing
+  get effectiveRights(): EffectiveRights {
+    return this.#effectiveRights
   }
 
   /** The hash of the list. Two lists with the same entries have the same hash. */
@@ -112,7 +112,10 @@ export class DeviceList {
     const sorted = [...entries.values()].sort((one, other) => (one.id < other.id ? -1 : 1))
     this.#entries = entries
     this.#base = base
-    this.#standing = new Standing(base && { ...base.content, owners: [...filter.owners] }, sorted)
+    this.#effectiveRights = new EffectiveRights(
+      base && { ...base.content, owners: [...filter.owners] },
+      sorted,
+    )
     this.#hash = this.#hashOf(sorted)
     this.onChange()
     return true
@@ -144,15 +147,15 @@ export class DeviceList {
  * Collects the entries that another node sends, the base first. Keeps only new, valid entries, so that an untrusted node cannot fill our
  * memory.
  */
-export class Intake {
+export class IncomingEntries {
   readonly #list: DeviceList
-  readonly #notary: Notary
+  readonly #networkSignatures: NetworkSignatures
   readonly #taken = new Map<string, Entry>()
   #filter: EntryFilter
 
-  constructor(list: DeviceList, notary: Notary) {
+  constructor(list: DeviceList, networkSignatures: NetworkSignatures) {
     this.#list = list
-    this.#notary = notary
+    this.#networkSignatures = networkSignatures
     this.#filter = new EntryFilter(list.base)
   }
 
@@ -164,7 +167,7 @@ export class Intake {
       ? new EntryFilter(entry)
       : this.#filter
     if (!filter.take(entry)) return
-    if (!isGenuine(this.#notary, entry)) {
+    if (!isGenuine(this.#networkSignatures, entry)) {
       throw new WireError('device.md 5.4', 'an entry of the list of devices has a wrong signature')
     }
     this.#filter = filter

@@ -17,7 +17,12 @@ import { decodeIdentity } from '../zre/zre.ts'
 import { type Claim, isDeviceUuid, numberOfVia, uuidOfDevice, VIAS, type Via } from './device.ts'
 import type { DeviceList } from './device-list.ts'
 import { ListExchange } from './list-exchange.ts'
-import { ID_BYTES, type Notary, SIGNATURE_BYTES, type SigningPair } from './signatures.ts'
+import {
+  ID_BYTES,
+  type NetworkSignatures,
+  SIGNATURE_BYTES,
+  type SigningPair,
+} from './signatures.ts'
 
 /** The side of a connection. The client is the side that dialled. */
 export type Side = 'client' | 'server'
@@ -25,7 +30,7 @@ export type Side = 'client' | 'server'
 /** The keys and data with which a node proves its device in each handshake. */
 export interface Prover {
   readonly prove: Prove
-  readonly notary: Notary
+  readonly networkSignatures: NetworkSignatures
   readonly list: DeviceList
   readonly pair: SigningPair
   /** 16 bytes, from which its uuid is derived. */
@@ -137,11 +142,17 @@ export class DeviceMechanism implements Mechanism {
 
   #writeProof(): Uint8Array {
     const { side, prover } = this.#options
-    const { notary, pair, salt, via, boot, isInDoubt } = prover
-    const writer = new Writer().bytes(fromHex(notary.network)).bytes(pair.publicKey).bytes(salt)
+    const { networkSignatures, pair, salt, via, boot, isInDoubt } = prover
+    const writer = new Writer()
+      .bytes(fromHex(networkSignatures.network))
+      .bytes(pair.publicKey)
+      .bytes(salt)
     writer.u8(numberOfVia(via)).bytes(boot).bytes(fromHex(this.#hash))
     const fields = writer.u8(Number(isInDoubt)).finish()
-    return concatenate([fields, notary.sign(pair, 'DEVICE', this.#signedOf(side, fields))])
+    return concatenate([
+      fields,
+      networkSignatures.sign(pair, 'DEVICE', this.#signedOf(side, fields)),
+    ])
   }
 
   #readProof(metadata: Metadata): void {
@@ -161,7 +172,7 @@ export class DeviceMechanism implements Mechanism {
     const [id, via, isInDoubt] = [toHex(key), VIAS[number - 1], reader.u8() !== 0]
 
     const signed = this.#signedOf(side === 'client' ? 'server' : 'client', fields)
-    const isSigned = prover.notary
+    const isSigned = prover.networkSignatures
       .of(network)
       .verify(id, 'DEVICE', signed, proof.subarray(fields.length))
     if (!isSigned || number > VIAS.length) {
@@ -172,10 +183,10 @@ export class DeviceMechanism implements Mechanism {
     }
 
     this.#hasTheirProof = true
-    if (network !== prover.notary.network) return
+    if (network !== prover.networkSignatures.network) return
     this.#claim = { id, via, boot, toldHash: this.#hash, isInDoubt }
     if (hash === this.#hash) return
-    this.#exchange = new ListExchange(prover.list, prover.notary)
+    this.#exchange = new ListExchange(prover.list, prover.networkSignatures)
     this.#exchange.pull()
   }
 

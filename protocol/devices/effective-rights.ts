@@ -1,4 +1,4 @@
-// Evaluates a set of entries to the effective devices, names and rights ("standing"). The same set always gives the same result.
+// Evaluates a set of entries to the effective devices, names and rights. The same set always gives the same result.
 // Spec: device.md 3.4 to 3.6, 6 and 7.
 
 import { cut } from '../base/bytes.ts'
@@ -44,7 +44,7 @@ const NAME_BYTES_MAX = 255
 export const SHORT_ID_DIGITS = 8
 
 /** The effective devices and rights under the valid entries. It is immutable. */
-export class Standing {
+export class EffectiveRights {
   /** Also true without a base, so that a node without a list accepts nobody. */
   readonly isEnforced: boolean
   readonly devices = new Map<string, Granted>()

@@ -8,7 +8,7 @@ import type { Rule } from './rights.ts'
 import {
   ID_BYTES,
   isWeakKey,
-  type Notary,
+  type NetworkSignatures,
   SIGNATURE_BYTES,
   type SigningPair,
 } from './signatures.ts'
@@ -79,7 +79,11 @@ const RULE = 'device.md 3.1'
 const TYPES = ['base', 'grant', 'role', 'revoke', 'enforce'] as const
 
 /** @returns the bytes of a new entry. */
-export function signEntry(notary: Notary, pair: SigningPair, content: Statement): Uint8Array {
+export function signEntry(
+  networkSignatures: NetworkSignatures,
+  pair: SigningPair,
+  content: Statement,
+): Uint8Array {
   const writer = new Writer().bytes(pair.publicKey)
   writer.u8(TYPES.indexOf(content.type as (typeof TYPES)[number]) + 1)
 
@@ -108,7 +112,7 @@ export function signEntry(notary: Notary, pair: SigningPair, content: Statement)
   }
 
   const signed = writer.finish()
-  return concatenate([signed, notary.sign(pair, LABEL, signed)])
+  return concatenate([signed, networkSignatures.sign(pair, LABEL, signed)])
 }
 
 /** Decodes an entry from a copy of the bytes, without checking its signature. @throws WireError */
@@ -139,8 +143,13 @@ export function itemsOf(content: Grant | RoleRules): string[] {
 }
 
 /** Whether the signer of an entry has signed it. */
-export function isGenuine(notary: Notary, { signer, bytes }: Entry): boolean {
-  return notary.verify(signer, LABEL, signedPartOf(bytes), bytes.subarray(-SIGNATURE_BYTES))
+export function isGenuine(networkSignatures: NetworkSignatures, { signer, bytes }: Entry): boolean {
+  return networkSignatures.verify(
+    signer,
+    LABEL,
+    signedPartOf(bytes),
+    bytes.subarray(-SIGNATURE_BYTES),
+  )
 }
 
 /** Writes entries, each behind its length. */

@@ -5,9 +5,9 @@ import { concatenate, fromHex, NO_BYTES, Reader, toHex, Writer } from '../base/b
 import { WireError } from '../base/errors.ts'
 import { Queue } from '../base/queue.ts'
 import { RecentMap } from '../base/recent-map.ts'
-import { type DeviceList, Intake } from './device-list.ts'
+import { type DeviceList, IncomingEntries } from './device-list.ts'
 import { BASE_BYTES_MAX, groupEntries, packEntries, unpackEntries } from './list-entries.ts'
-import { ID_BYTES, type Notary } from './signatures.ts'
+import { ID_BYTES, type NetworkSignatures } from './signatures.ts'
 
 /** The channel in which peers announce changes of the list. */
 export const DEVICES_CHANNEL = 'lyre/devices'
@@ -58,30 +58,30 @@ export class ListExchange {
   /** Whether we have answered the ids of the other side. */
   hasAnswered = false
   readonly #list: DeviceList
-  readonly #notary: Notary
+  readonly #networkSignatures: NetworkSignatures
   readonly #output = new Queue<Uint8Array>()
   readonly #pieces: RecentMap<ListExchange, Uint8Array>
   /** The ids that both sides have, collected while the other side's ids arrive. */
   readonly #common = new Set<string>()
   /** Set from when we send our ids until the answer is complete. */
-  #intake: Intake | undefined
+  #incoming: IncomingEntries | undefined
 
-  constructor(list: DeviceList, notary: Notary) {
+  constructor(list: DeviceList, networkSignatures: NetworkSignatures) {
     this.#list = list
-    this.#notary = notary
+    this.#networkSignatures = networkSignatures
     this.#pieces = unfinished.get(list) ?? new RecentMap(UNFINISHED_MAX)
     unfinished.set(list, this.#pieces)
   }
 
   /** Whether we wait for entries. */
   get isPulling(): boolean {
-    return this.#intake !== undefined
+    return this.#incoming !== undefined
   }
 
   /** Asks for the entries that we lack, unless we wait for them already. */
   pull(): void {
     if (this.isPulling) return
-    this.#intake = new Intake(this.#list, this.#notary)
+    this.#incoming = new IncomingEntries(this.#list, this.#networkSignatures)
     this.#sendInParts(IDS, concatenate([...this.#list.entries.keys()].map(fromHex)))
   }
 
@@ -118,12 +118,12 @@ export class ListExchange {
   }
 
   #handleEntries(packed: Uint8Array, isLast: boolean): void {
-    const intake = this.#intake
-    if (intake === undefined) throw new WireError(RULE, 'the peer sent entries without our ids')
-    for (const bytes of unpackEntries(packed)) intake.take(bytes)
+    const incoming = this.#incoming
+    if (incoming === undefined) throw new WireError(RULE, 'the peer sent entries without our ids')
+    for (const bytes of unpackEntries(packed)) incoming.take(bytes)
     if (!isLast) return
-    this.#intake = undefined
-    intake.finish()
+    this.#incoming = undefined
+    incoming.finish()
   }
 
   #handlePiece(piece: Uint8Array, isLast: boolean): void {

@@ -7,16 +7,16 @@ import { type Entry, type Grant, itemsOf, type RoleRules } from './list-entries.
 type Change = Entry<Grant | RoleRules>
 
 /** The statements that resolve a list's conflicts. Deterministic, so all owners derive the same statements from the same entries. */
-export function mergesOf({ entries, standing }: DeviceList): (Grant | RoleRules)[] {
+export function mergesOf({ entries, effectiveRights }: DeviceList): (Grant | RoleRules)[] {
   const historyOf = (isAbout: (content: Entry['content']) => boolean): Change[] =>
     [...entries.values()].filter((entry): entry is Change => isAbout(entry.content))
   const contentsOf = <Content>(ids: readonly string[]): Content[] =>
     ids.map((id) => entries.get(id)?.content as Content)
 
   const merges: (Grant | RoleRules)[] = []
-  for (const [name, { heads, isContested }] of standing.roles) {
+  for (const [name, { heads, isContested }] of effectiveRights.roles) {
     if (!isContested) continue
-    const history = new History(
+    const history = new EntryHistory(
       historyOf((one) => one.type === 'role' && one.name === name),
       heads,
     )
@@ -26,9 +26,15 @@ export function mergesOf({ entries, standing }: DeviceList): (Grant | RoleRules)
     merges.push({ type: 'role', name, rules, replaces: heads })
   }
 
-  for (const { id, heads, isContested, invitation, ...present } of standing.devices.values()) {
+  for (const {
+    id,
+    heads,
+    isContested,
+    invitation,
+    ...present
+  } of effectiveRights.devices.values()) {
     if (!isContested) continue
-    const history = new History(
+    const history = new EntryHistory(
       historyOf((one) => one.type === 'grant' && one.device === id),
       heads,
     )
@@ -55,7 +61,7 @@ export function mergesOf({ entries, standing }: DeviceList): (Grant | RoleRules)
 }
 
 /** All entries about one role or device. */
-class History {
+class EntryHistory {
   readonly #heads: readonly string[]
   readonly #items = new Map<string, ReadonlySet<string>>()
   /** By id, the entries that each one directly replaces. */

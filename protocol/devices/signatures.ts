@@ -39,7 +39,7 @@ export function isWeakKey(key: string): boolean {
 }
 
 /** Signs and verifies for one network. */
-export class Notary {
+export class NetworkSignatures {
   /** The public half of the recovery key, as hexadecimal digits. */
   readonly network: string
   readonly #signatures: Signatures
@@ -49,9 +49,9 @@ export class Notary {
     this.network = network
   }
 
-  /** Creates a notary for another network. */
-  of(network: string): Notary {
-    return new Notary(this.#signatures, network)
+  /** Creates a signer and verifier for another network. */
+  of(network: string): NetworkSignatures {
+    return new NetworkSignatures(this.#signatures, network)
   }
 
   sign(pair: SigningPair, label: string, data: Uint8Array): Uint8Array {

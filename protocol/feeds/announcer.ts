@@ -27,7 +27,7 @@ export interface AnnouncerOptions {
   readonly own: () => Iterable<Ack>
   /** The acknowledgements of other readers that this node relays. */
   readonly relayed: () => Iterable<Ack>
-  /** See `Puller.roleOf()`. */
+  /** See `FetchScheduler.roleOf()`. */
   readonly roleOf: (peer: Uuid, origin: string) => 'writer' | 'holder' | undefined
   /** False while there is backpressure from the peer. */
   readonly isFree: (peer: Uuid) => boolean

@@ -46,7 +46,7 @@ export function* runsOf({ remote, batches }: Delivery): Generator<Run> {
 }
 
 /** A puller's queue of deliveries, in arrival order. The head stays in the queue until it is finished. */
-export class Deliveries {
+export class DeliveryBuffer {
   readonly #bytesOf = new Map<Delivery, number>()
   #bytes = 0
 

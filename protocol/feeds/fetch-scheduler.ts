@@ -5,10 +5,10 @@ import type { Uuid } from '../base/bytes.ts'
 import { RecentMap } from '../base/recent-map.ts'
 import { NEVER } from '../base/time.ts'
 import { type Batch, epochRangeOf, isOlder } from './batch.ts'
-import { Deliveries, type Delivery } from './delivery-buffer.ts'
+import { type Delivery, DeliveryBuffer } from './delivery-buffer.ts'
 import type { EpochRange } from './epoch-ranges.ts'
 import { type Answer, CREDIT_BYTES, type Have, type HeldLog, type Want } from './feeds.ts'
-import { type PendingRequest, type Source, Sources } from './fetch-sources.ts'
+import { FetchSources, type PendingRequest, type Source } from './fetch-sources.ts'
 import { gapOf, missingOf } from './gaps.ts'
 import { type BranchPosition, tipOf } from './history-comparison.ts'
 import { type Range, rangeAt } from './ranges.ts'
@@ -29,7 +29,7 @@ const PAUSE_MS = 60_000
 const LEFT_MAX = 256
 
 /** What a puller needs of its reader or keeper. */
-export interface PullerOptions {
+export interface FetchSchedulerOptions {
   /** This node. Its own logs are the cheapest to read. */
   readonly uuid: Uuid
   /** Whether the puller is a keeper, which accepts entries in any order and reports no gaps. */
@@ -61,15 +61,15 @@ export interface ReceivedDelivery extends Delivery {
 }
 
 /** What the caller has to do. */
-export type PullerEffect =
+export type FetchEffect =
   | { readonly type: 'send'; readonly peer: Uuid; readonly want: Want }
   | { readonly type: 'missing'; readonly writer: string; readonly count: number }
 
 /** One reader or keeper in one feed. */
-export class Puller {
-  readonly #options: PullerOptions
-  readonly #sources = new Sources()
-  readonly #deliveries = new Deliveries()
+export class FetchScheduler {
+  readonly #options: FetchSchedulerOptions
+  readonly #sources = new FetchSources()
+  readonly #deliveries = new DeliveryBuffer()
   readonly #asked = new Map<number, Source>()
   /** Origins to plan again: now (`#due`), when capacity frees up (`#starved`), or at a deadline (`#wakeAt`). */
   readonly #due = new Set<string>()
@@ -83,12 +83,12 @@ export class Puller {
   readonly #begun = new Set<string>()
   /** By origin, a log whose holder disconnected before the reader had read it all. */
   readonly #left = new RecentMap<string, RemoteLog>(LEFT_MAX)
-  readonly #effects: PullerEffect[] = []
+  readonly #effects: FetchEffect[] = []
   #nextId: number
   #sought: Sought | undefined
 
   /** @param firstId differs from the ids of earlier pullers, whose answers may still arrive. */
-  constructor(options: PullerOptions, firstId: number) {
+  constructor(options: FetchSchedulerOptions, firstId: number) {
     this.#options = options
     this.#nextId = firstId
     this.#sought = options.sought
@@ -176,7 +176,7 @@ export class Puller {
   }
 
   /** Plans the next requests and warnings. Call it after each input, and at pollTimeout(). */
-  pollEffects(now: number): PullerEffect[] {
+  pollEffects(now: number): FetchEffect[] {
     for (const [origin, at] of this.#wakeAt) if (at <= now) this.#replan(origin)
     if (this.#sought !== undefined) this.#seek(this.#sought, now)
     if (this.#sought === undefined) for (const origin of this.#due) this.#plan(origin, now)

@@ -40,7 +40,7 @@ interface HolderSources {
 }
 
 /** All sources of one puller. */
-export class Sources {
+export class FetchSources {
   readonly #holders = new Map<Uuid, HolderSources>()
   readonly #origins = new Map<string, Set<Source>>()
   /** By origin, a grace period whose holder left. It resumes when the holder returns, or a short cron job would never outlast it. */

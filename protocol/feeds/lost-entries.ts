@@ -20,7 +20,7 @@ export interface StoredLog extends Omit<HeldLog, 'deleted' | 'lost'> {
 }
 
 /** What one node knows about entries that are gone. */
-export class Losses {
+export class LostEntries {
   readonly #known = new RecentMap<string, true>(REMEMBERED_MAX)
   readonly #present = new Map<Uuid, string>()
   readonly #declarations = new RecentMap<string, HeldLog>(REMEMBERED_MAX)

@@ -25,7 +25,7 @@ export function splitMessage(message: Uint8Array, bytesMax: number): Uint8Array[
 }
 
 /** Reassembles the message fragments from one peer. */
-export class Assembler {
+export class FragmentAssembler {
   #begun: Writer | undefined
 
   /**

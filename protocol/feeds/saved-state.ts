@@ -63,7 +63,7 @@ export interface SavedPeers {
   readonly keepers: readonly string[]
   readonly declarations: readonly HeldLog[]
   readonly acks: readonly Ack[]
-  /** See `Losses.waitEndsAt`. Measured on the folder's clock (`Stamp.time`). */
+  /** See `LostEntries.waitEndsAt`. Measured on the folder's clock (`Stamp.time`). */
   readonly waitEndsAt?: number | undefined
 }
 

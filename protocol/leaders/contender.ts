@@ -2,7 +2,7 @@
 // Spec: leaders.md.
 
 import { NEVER } from '../base/time.ts'
-import type { Outlook } from './election-constraints.ts'
+import type { ElectionConstraints } from './election-constraints.ts'
 import {
   type Claim,
   type ElectionConfig,
@@ -20,7 +20,7 @@ export interface ContenderEffect {
 
 /** The state machine of a contender. All times are on a clock that keeps running during system sleep. */
 export abstract class Contender {
-  protected outlook: Outlook = { term: 0, isBarred: false, hasRival: false }
+  protected constraints: ElectionConstraints = { term: 0, isBarred: false, hasRival: false }
   protected readonly config: ElectionConfig
   protected readonly random: () => number
   protected readonly renewalMs: number
@@ -57,8 +57,8 @@ export abstract class Contender {
   }
 
   /** The members of the role may have changed. */
-  handleOutlook(outlook: Outlook): void {
-    this.outlook = outlook
+  handleConstraints(constraints: ElectionConstraints): void {
+    this.constraints = constraints
     if (this.won !== undefined && this.mustGiveWay(this.won)) this.endLease()
   }
 
@@ -91,7 +91,7 @@ export abstract class Contender {
   protected abstract act(now: number): void
 
   protected mustGiveWay(_claim: Claim): boolean {
-    return this.outlook.hasRival
+    return this.constraints.hasRival
   }
 
   protected send(to: ContenderEffect['to'], message: LeaderMessage): void {

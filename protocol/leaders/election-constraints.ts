@@ -14,7 +14,7 @@ import {
 import { type Member, takeCensus, vouchedTerm } from './members.ts'
 
 /** The constraints on a contender that come from the members' live values, not from election messages. */
-export interface Outlook {
+export interface ElectionConstraints {
   /** The highest term that this node has seen. */
   readonly term: number
   /** Whether the contender must not begin a term, because nodes with another configuration have priority. */
@@ -24,7 +24,7 @@ export interface Outlook {
 }
 
 /** Follows the members of a role for a node with one election configuration. */
-export class OutlookTracker {
+export class ConstraintTracker {
   readonly #config: ElectionConfig
   #term = 0
   #isOutranked = false
@@ -60,7 +60,7 @@ export class OutlookTracker {
     )
   }
 
-  outlookAt(now: number): Outlook {
+  constraintsAt(now: number): ElectionConstraints {
     const hasRival = this.#rivalGraceMs !== undefined
     const isBarred = hasRival || this.#isOutranked || now < this.#graceEndsAt
     return { term: this.#term, isBarred, hasRival }

@@ -67,7 +67,7 @@ export class MajorityContender extends Contender {
   }
 
   protected override mustGiveWay(claim: Claim): boolean {
-    return super.mustGiveWay(claim) || claim.term < this.outlook.term
+    return super.mustGiveWay(claim) || claim.term < this.constraints.term
   }
 
   protected hear({ name }: Sender, message: LeaderMessage, now: number): void {
@@ -86,13 +86,13 @@ export class MajorityContender extends Contender {
   #probe(now: number): void {
     this.#freeAt.clear()
     this.#term = 0
-    this.#isProbing = !this.outlook.isBarred
+    this.#isProbing = !this.constraints.isBarred
     this.actAt = now + this.renewalMs + this.pauseMs()
     if (this.#isProbing) this.send('voters', { type: 'probe' })
   }
 
   #handleState(name: string, state: { term: number; waitMs: number }, now: number): void {
-    if (!isInReach(state.term, this.outlook.term)) return
+    if (!isInReach(state.term, this.constraints.term)) return
     this.#freeAt.set(name, now + Math.min(state.waitMs, this.config.leaseMs))
     this.#term = Math.max(this.#term, state.term)
     if (!this.#isProbing) return
@@ -103,7 +103,7 @@ export class MajorityContender extends Contender {
   }
 
   #ask(now: number): void {
-    const term = Math.max(this.#term, this.outlook.term) + 1
+    const term = Math.max(this.#term, this.constraints.term) + 1
     if (term > TERM_MAX) return
     const claim = drawClaim(term, this.random)
     const endsAt = now + LEASE_SHARE * this.config.leaseMs
@@ -137,7 +137,7 @@ export class MajorityContender extends Contender {
   }
 
   #isHopeless({ claim, endsAt }: Attempt, now: number): boolean {
-    return now >= endsAt || this.outlook.isBarred || this.mustGiveWay(claim)
+    return now >= endsAt || this.constraints.isBarred || this.mustGiveWay(claim)
   }
 
   #renew(attempt: Attempt, now: number): void {

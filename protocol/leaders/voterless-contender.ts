@@ -42,7 +42,7 @@ export class VoterlessContender extends Contender {
   protected act(now: number): void {
     if (this.won === undefined) {
       // A process that was paused could not receive messages, so it has to wait again.
-      if (this.outlook.isBarred || now > this.actAt + this.renewalMs)
+      if (this.constraints.isBarred || now > this.actAt + this.renewalMs)
         this.#wait(this.config.leaseMs, now)
       this.actAt = Math.min(this.#leadAt, now + this.renewalMs)
       if (now < this.#leadAt) return

@@ -2,7 +2,7 @@
 // Spec: maps.md 4.4.
 
 import { NEVER } from '../base/time.ts'
-import type { Partner } from './peer-sync-state.ts'
+import type { PeerSyncState } from './peer-sync-state.ts'
 
 /** The delay from a change to the first round, which lets the PUSH arrive everywhere first. */
 export const ROUND_MIN_MS = 1_000
@@ -13,10 +13,10 @@ const JITTER = 0.2
 const SENDERS_COUNT = 3
 
 /** The rounds of one holder. */
-export class Rounds {
+export class AntiEntropy {
   readonly #random: () => number
   /** The holders that were already picked since the last change. */
-  readonly #chosen = new Set<Partner>()
+  readonly #chosen = new Set<PeerSyncState>()
   #intervalMs = ROUND_MIN_MS
   #dueAt = NEVER
 
@@ -36,21 +36,21 @@ export class Rounds {
   }
 
   /** Picks the peers that get our root hash in the round that is due, and schedules the next round. */
-  take(partners: readonly Partner[], now: number): Partner[] {
+  take(peers: readonly PeerSyncState[], now: number): PeerSyncState[] {
     const random = this.#random
     this.#intervalMs = Math.min(2 * this.#intervalMs, ROUND_MAX_MS)
     this.#dueAt = now + this.#intervalMs * (1 + JITTER * random())
-    const holders = partners.filter(({ isHolder, isOpen }) => isHolder && isOpen)
+    const holders = peers.filter(({ isHolder, isOpen }) => isHolder && isOpen)
     if (holders.every((one) => this.#chosen.has(one))) this.#chosen.clear()
     const waiting = holders.filter((one) => !this.#chosen.has(one))
     const chosen = waiting.splice(Math.floor(random() * waiting.length), 1)
     for (const one of chosen) this.#chosen.add(one)
-    const isRecipient = ({ isHolder, isMissed }: Partner): boolean =>
+    const isRecipient = ({ isHolder, isMissed }: PeerSyncState): boolean =>
       isMissed || (isHolder === false && random() * (holders.length + 1) < SENDERS_COUNT)
-    return [...new Set([...chosen, ...partners.filter(isRecipient)])]
+    return [...new Set([...chosen, ...peers.filter(isRecipient)])]
   }
 
-  forget(partner: Partner): void {
-    this.#chosen.delete(partner)
+  forget(peer: PeerSyncState): void {
+    this.#chosen.delete(peer)
   }
 }

@@ -57,7 +57,7 @@ export function isAhead(one: Counters, other: Counters | undefined): boolean {
 }
 
 /** One entry for each key. */
-export class Table {
+export class EntryTable {
   readonly hash: Hash
   /** The entries that this node passes on. */
   readonly allowed: MerkleTree

@@ -23,7 +23,7 @@ export interface Reading {
 }
 
 /** The parsed content of a map file. It is read in steps, because a full map takes seconds. */
-export class Log {
+export class ParsedMapFile {
   /** In the order of the file. */
   readonly entries: Entry[] = []
   /** The last clock reading in the file. */

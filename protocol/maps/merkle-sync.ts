@@ -17,7 +17,7 @@ import { BRANCHES, EMPTY, LEAF_LEVEL, type MerkleTree, slotOf } from './merkle-t
 const RULE = 'maps.md 5.2'
 
 /** The requesting side of a sync. It has one request in flight at a time. */
-export class Pull {
+export class MerkleSync {
   /** The nodes that the synced peer lists as its own peers. */
   peers: readonly Tag[] = []
   readonly isStranded: boolean

@@ -24,7 +24,7 @@ export const PATIENCE_MS = 10_000
 const PATIENCE_MAX_MS = 640_000
 
 /** The record of one peer. Only the replica changes it. */
-export class Partner {
+export class PeerSyncState {
   readonly uuid: Uuid
   /** Undefined until its first STATE. */
   isHolder: boolean | undefined

@@ -12,7 +12,7 @@ import {
   SEEN_MAX,
   valueBytesOf,
 } from './entry.ts'
-import { type Counters, isAhead, type Table } from './entry-table.ts'
+import { type Counters, type EntryTable, isAhead } from './entry-table.ts'
 
 /** A write by the program, with its metadata. */
 export interface Change extends Pick<Head, 'writer' | 'writtenAt' | 'expiresMs' | 'signer'> {
@@ -29,7 +29,7 @@ const FIRST = { deletes: 0, writes: 0, seen: [] } as const
 /** Creates the entries that this node writes while the map is open (one "run"). */
 export class PendingWrites {
   readonly run: string
-  readonly #table: Table
+  readonly #table: EntryTable
   readonly #sign: (digest: Uint8Array) => Uint8Array
   readonly #latest = new Map<string, Entry>()
   /** How much each pending write adds to the size of the map. */
@@ -39,7 +39,7 @@ export class PendingWrites {
   #keys = 0
   #bytes = 0
 
-  constructor(table: Table, run: string, sign: (digest: Uint8Array) => Uint8Array) {
+  constructor(table: EntryTable, run: string, sign: (digest: Uint8Array) => Uint8Array) {
     this.#table = table
     this.run = run
     this.#sign = sign

@@ -5,9 +5,9 @@ import type { Uuid } from '../base/bytes.ts'
 import { RecentMap } from '../base/recent-map.ts'
 import { NEVER } from '../base/time.ts'
 import type { Frames } from '../zre/zre.ts'
-import { ROUND_MIN_MS, Rounds } from './anti-entropy.ts'
+import { AntiEntropy, ROUND_MIN_MS } from './anti-entropy.ts'
 import { type Entry, type Packed, sizeOf } from './entry.ts'
-import type { Table } from './entry-table.ts'
+import type { EntryTable } from './entry-table.ts'
 import {
   type Answer,
   decodeMapMessage,
@@ -18,9 +18,9 @@ import {
   type Tag,
   tagOf,
 } from './maps.ts'
-import { answerOf, Pull, piecesOf } from './merkle-sync.ts'
+import { answerOf, MerkleSync, piecesOf } from './merkle-sync.ts'
 import { EMPTY } from './merkle-tree.ts'
-import { PATIENCE_MS, Partner, type Reported } from './peer-sync-state.ts'
+import { PATIENCE_MS, PeerSyncState, type Reported } from './peer-sync-state.ts'
 
 const STRANDED_ROOTS_MAX = 64
 /** Request numbers start at a random value below this, so that a late answer from before a reopening matches no request. */
@@ -47,9 +47,9 @@ export interface Outgoing {
 }
 
 /** The Merkle sync in progress. Only one runs at a time. */
-interface MerkleSync {
-  readonly partner: Partner
-  readonly pull: Pull
+interface SyncInProgress {
+  readonly peer: PeerSyncState
+  readonly merkleSync: MerkleSync
   readonly reported: Reported
   /** For a sync of stranded (unauthorized) entries: their root hash, and whether they are for a review. */
   readonly strandedRoot: Packed | undefined
@@ -60,17 +60,17 @@ interface MerkleSync {
 
 /** One node's replica of a map. All times are on the map's clock. */
 export class Replica {
-  readonly #table: Table
+  readonly #table: EntryTable
   readonly #options: ReplicaOptions
-  readonly #partners = new Map<Uuid, Partner>()
+  readonly #peers = new Map<Uuid, PeerSyncState>()
   /** The queue of peers to sync with, because they may have new entries. */
-  readonly #wanted = new Set<Partner>()
-  readonly #rounds: Rounds
+  readonly #wanted = new Set<PeerSyncState>()
+  readonly #antiEntropy: AntiEntropy
   readonly #numberBase: number
   /** The roots of stranded entries whose counters this node has. */
   readonly #strandedRoots = new RecentMap<Packed, true>(STRANDED_ROOTS_MAX)
   #outgoing: Outgoing[] = []
-  #merkleSync: MerkleSync | undefined
+  #sync: SyncInProgress | undefined
   #number: number
   #now: number
   /** The deadline of `findMs`. NEVER once it has passed. */
@@ -85,10 +85,10 @@ export class Replica {
   /** The bytes of the values when an entry was last refused for a limit. */
   #fullBytes: number | undefined
 
-  constructor(table: Table, options: ReplicaOptions, now: number) {
+  constructor(table: EntryTable, options: ReplicaOptions, now: number) {
     this.#table = table
     this.#options = options
-    this.#rounds = new Rounds(options.random)
+    this.#antiEntropy = new AntiEntropy(options.random)
     this.#numberBase = Math.floor(options.random() * NUMBER_BASE_MAX)
     this.#number = this.#numberBase
     this.#now = now
@@ -114,7 +114,7 @@ export class Replica {
 
   /** Whether a peer may have entries that this node lacks. */
   get isBehind(): boolean {
-    return this.#merkleSync !== undefined || this.#wanted.size > 0
+    return this.#sync !== undefined || this.#wanted.size > 0
   }
 
   /** Whether this node is diskless and has entries that no connected holder has, for example after a holder was restored. */
@@ -133,35 +133,35 @@ export class Replica {
   }
 
   /** The peers that keep the map on their disks. */
-  holders(): Readonly<Partner>[] {
-    return [...this.#partners.values()].filter(({ isHolder }) => isHolder)
+  holders(): Readonly<PeerSyncState>[] {
+    return [...this.#peers.values()].filter(({ isHolder }) => isHolder)
   }
 
   handleEnter(uuid: Uuid): void {
-    if (this.#partners.has(uuid)) return
-    const partner = new Partner(uuid)
-    this.#partners.set(uuid, partner)
-    this.#sendState(partner)
+    if (this.#peers.has(uuid)) return
+    const peer = new PeerSyncState(uuid)
+    this.#peers.set(uuid, peer)
+    this.#sendState(peer)
   }
 
   handleExit(uuid: Uuid, now: number): void {
-    const partner = this.#partners.get(uuid)
-    if (partner === undefined) return
+    const peer = this.#peers.get(uuid)
+    if (peer === undefined) return
     this.#now = now
-    this.#partners.delete(uuid)
-    this.#wanted.delete(partner)
-    this.#rounds.forget(partner)
-    if (this.#merkleSync?.partner === partner) this.#merkleSync = undefined
+    this.#peers.delete(uuid)
+    this.#wanted.delete(peer)
+    this.#antiEntropy.forget(peer)
+    if (this.#sync?.peer === peer) this.#sync = undefined
     this.#advance()
   }
 
   /** @throws WireError if the message is unreadable, or does not fit its request. */
   handleMessage(uuid: Uuid, frames: Frames, now: number): void {
-    const partner = this.#partners.get(uuid)
-    const message = partner && decodeMapMessage(this.#table.hash, frames, now)
-    if (partner === undefined || message === undefined) return
+    const peer = this.#peers.get(uuid)
+    const message = peer && decodeMapMessage(this.#table.hash, frames, now)
+    if (peer === undefined || message === undefined) return
     this.#now = now
-    this.#handle(partner, message)
+    this.#handle(peer, message)
     this.#advance()
   }
 
@@ -175,20 +175,20 @@ export class Replica {
 
   /** Whether this node has caught up with a peer, or need not because the peer has no disk. */
   hasHeard(uuid: Uuid): boolean {
-    const partner = this.#partners.get(uuid)
-    return partner !== undefined && (partner.isHolder === false || partner.isCaughtUp)
+    const peer = this.#peers.get(uuid)
+    return peer !== undefined && (peer.isHolder === false || peer.isCaughtUp)
   }
 
   /** The disk has the table as it was at this `changeCount`. */
   handleSaved(changeCount: number): void {
     this.#savedCount = changeCount
-    for (const partner of this.#partners.values()) this.#confirmSaved(partner)
+    for (const peer of this.#peers.values()) this.#confirmSaved(peer)
   }
 
   /** The backpressure from a peer has ended. It gets a STATE, because it may have missed a PUSH. */
   handleDrain(uuid: Uuid): void {
-    const partner = this.#partners.get(uuid)
-    if (partner !== undefined) this.#sendState(partner)
+    const peer = this.#peers.get(uuid)
+    if (peer !== undefined) this.#sendState(peer)
   }
 
   /** The rights have changed. */
@@ -205,13 +205,13 @@ export class Replica {
     if (this.#table.handleTimeout(now)) this.#sendStateSoon()
     if (now >= this.#foundAt) this.#foundAt = NEVER
     if (now >= this.#heardAt) this.#heardAt = NEVER
-    const merkleSync = this.#merkleSync
-    if (merkleSync !== undefined && now >= this.#deadlineOf(merkleSync)) {
-      const { partner } = merkleSync
-      partner.giveUp(now - merkleSync.movedAt)
-      this.#merkleSync = undefined
-      this.#wanted.delete(partner)
-      this.#wanted.add(partner)
+    const sync = this.#sync
+    if (sync !== undefined && now >= this.#deadlineOf(sync)) {
+      const { peer } = sync
+      peer.giveUp(now - sync.movedAt)
+      this.#sync = undefined
+      this.#wanted.delete(peer)
+      this.#wanted.add(peer)
     }
     this.#advance()
   }
@@ -220,7 +220,7 @@ export class Replica {
   publish(entries: readonly Entry[], now: number): void {
     this.#now = now
     for (const entry of entries) this.#table.commit(entry)
-    const to = [...this.#partners.keys()]
+    const to = [...this.#peers.keys()]
     const kept = entries.filter((entry) => this.#table.get(entry.key) === entry)
     for (const piece of to.length === 0 ? [] : piecesOf(kept, sizeOf)) {
       this.#send(to, { type: 'push', peers: to.map(tagOf), entries: piece })
@@ -230,9 +230,9 @@ export class Replica {
 
   /** Asks a holder to confirm that it has saved this node's entries. @param number must exceed all numbers used before the last change. */
   ask(uuid: Uuid, number: number): void {
-    const partner = this.#partners.get(uuid)
-    if (partner === undefined) return
-    partner.askedNumber = number
+    const peer = this.#peers.get(uuid)
+    if (peer === undefined) return
+    peer.askedNumber = number
     const { root } = this.#table.allowed
     this.#send([uuid], { type: 'confirm', number: this.#numberBase + number, root })
   }
@@ -240,17 +240,17 @@ export class Replica {
   /** Asks holders whether their validators accept these values. Each answer sets that holder's `verdict`. */
   propose(to: readonly Uuid[], proposals: readonly Proposal[]): void {
     const number = ++this.#number
-    for (const uuid of to) this.#partners.get(uuid)?.awaitVerdict(number)
+    for (const uuid of to) this.#peers.get(uuid)?.awaitVerdict(number)
     this.#send(to, { type: 'check', number, proposals })
   }
 
   /** Also fetches the stranded entries of all holders. */
   review(now: number): void {
     this.#now = now
-    for (const partner of this.#partners.values()) {
-      if (!partner.isHolder) continue
-      partner.isUnderReview = true
-      this.#wanted.add(partner)
+    for (const peer of this.#peers.values()) {
+      if (!peer.isHolder) continue
+      peer.isUnderReview = true
+      this.#wanted.add(peer)
     }
     this.#advance()
   }
@@ -263,64 +263,64 @@ export class Replica {
   }
 
   pollTimeout(): number {
-    const at = this.#merkleSync === undefined ? NEVER : this.#deadlineOf(this.#merkleSync)
+    const at = this.#sync === undefined ? NEVER : this.#deadlineOf(this.#sync)
     return Math.min(at, this.#roundAt(), this.#foundAt, this.#heardAt, this.#table.pollTimeout())
   }
 
-  #handle(partner: Partner, message: MapMessage): void {
-    const { reported } = partner
+  #handle(peer: PeerSyncState, message: MapMessage): void {
+    const { reported } = peer
     switch (message.type) {
       case 'state':
-        partner.isHolder = message.isHolder
-        partner.isOpen = message.isOpen
-        partner.canCheck = message.canCheck === true
+        peer.isHolder = message.isHolder
+        peer.isOpen = message.isOpen
+        peer.canCheck = message.canCheck === true
         // Skip a peer that is still catching up: it sends another STATE when it is done, and little differs by then.
         if (!message.isHolder || (this.#isOpen && !message.isOpen)) return
-        partner.strandedRoot = message.stranded
-        partner.awaitsReply ||= !message.isReply
-        this.#want(partner, { ...reported, root: message.root })
-        if (this.#lacksCounters(partner)) this.#wanted.add(partner)
+        peer.strandedRoot = message.stranded
+        peer.awaitsReply ||= !message.isReply
+        this.#want(peer, { ...reported, root: message.root })
+        if (this.#lacksCounters(peer)) this.#wanted.add(peer)
         break
 
       case 'push':
-        this.#receive(partner, message.entries, message.peers)
+        this.#receive(peer, message.entries, message.peers)
         break
 
       case 'confirm':
         if (!this.#options.isHolder) return
-        this.#want(partner, { ...reported, root: message.root, asked: message.number })
+        this.#want(peer, { ...reported, root: message.root, asked: message.number })
         break
 
       case 'confirmed': {
         const answered = message.number - this.#numberBase
-        if (answered > 0 && answered <= partner.askedNumber)
-          this.#want(partner, { ...reported, root: message.root, answered })
+        if (answered > 0 && answered <= peer.askedNumber)
+          this.#want(peer, { ...reported, root: message.root, answered })
         break
       }
 
       case 'check': {
         const objection = this.#firstObjection(message.proposals)
         const { number } = message
-        this.#send([partner.uuid], { type: 'checked', number, ...(objection && { objection }) })
+        this.#send([peer.uuid], { type: 'checked', number, ...(objection && { objection }) })
         break
       }
 
       case 'checked':
-        partner.handleVerdict(message.number, message.objection)
+        peer.handleVerdict(message.number, message.objection)
         break
 
       case 'compare':
       case 'get': {
         const tree = message.isStranded ? this.#table.stranded : this.#table.allowed
-        const peers = () => [...this.#partners.keys()].map(tagOf)
-        this.#send([partner.uuid], answerOf(tree, message, peers))
+        const peers = () => [...this.#peers.keys()].map(tagOf)
+        this.#send([peer.uuid], answerOf(tree, message, peers))
         // Send our root hash soon: if one open holder lacks entries, others may too.
-        if (partner.isHolder && partner.isOpen && message.type === 'get') this.#sendStateSoon()
+        if (peer.isHolder && peer.isOpen && message.type === 'get') this.#sendStateSoon()
         break
       }
 
       default:
-        this.#handleAnswer(partner, message)
+        this.#handleAnswer(peer, message)
     }
   }
 
@@ -332,21 +332,21 @@ export class Replica {
     return undefined
   }
 
-  #handleAnswer(partner: Partner, answer: Answer): void {
-    const merkleSync = this.#merkleSync
-    if (merkleSync?.partner !== partner || !merkleSync.pull.handleAnswer(answer)) return
-    merkleSync.movedAt = this.#now
+  #handleAnswer(peer: PeerSyncState, answer: Answer): void {
+    const sync = this.#sync
+    if (sync?.peer !== peer || !sync.merkleSync.handleAnswer(answer)) return
+    sync.movedAt = this.#now
     this.#progressCount++
     const entries = answer.type === 'entries' ? answer.entries : []
-    if (merkleSync.pull.isStranded) for (const entry of entries) this.#table.noteFloor(entry)
-    if (!merkleSync.pull.isStranded || merkleSync.isReview)
-      this.#receive(partner, entries, merkleSync.pull.peers, merkleSync.isReview)
-    this.#request(merkleSync)
+    if (sync.merkleSync.isStranded) for (const entry of entries) this.#table.noteFloor(entry)
+    if (!sync.merkleSync.isStranded || sync.isReview)
+      this.#receive(peer, entries, sync.merkleSync.peers, sync.isReview)
+    this.#request(sync)
   }
 
   /** Merges a peer's entries. @param reached the sender's own peers. Our other peers may learn of the entries only from this node. */
   #receive(
-    partner: Partner,
+    peer: PeerSyncState,
     entries: readonly Entry[],
     reached: readonly Tag[],
     isReview = false,
@@ -355,61 +355,61 @@ export class Replica {
     for (const entry of entries) {
       const result = this.#table.receive(entry, this.#now, isReview)
       if (result === 'new') isChanged = true
-      else if (result !== 'known' && !isReview) partner.isRefused = true
+      else if (result !== 'known' && !isReview) peer.isRefused = true
       if (result === 'full') this.#fullBytes = this.#table.valueBytes
     }
     if (!isChanged) return
     const tags = new Set(reached)
-    for (const other of this.#partners.values()) {
-      if (other !== partner && !tags.has(tagOf(other.uuid))) other.isMissed = true
+    for (const other of this.#peers.values()) {
+      if (other !== peer && !tags.has(tagOf(other.uuid))) other.isMissed = true
     }
     this.#sendStateSoon()
   }
 
-  #want(partner: Partner, reported: Reported): void {
-    partner.reported = reported
-    if (!this.#settleIfKnown(partner)) this.#wanted.add(partner)
+  #want(peer: PeerSyncState, reported: Reported): void {
+    peer.reported = reported
+    if (!this.#settleIfKnown(peer)) this.#wanted.add(peer)
   }
 
   /** Skips the Merkle sync if the peer's root hash shows that it has nothing new. */
-  #settleIfKnown(partner: Partner): boolean {
-    const { root } = partner.reported
-    if (root === EMPTY || root === this.#table.allowed.root) partner.isRefused = false
-    else if (root !== partner.pulledRoot) return false
-    this.#settle(partner, partner.reported)
+  #settleIfKnown(peer: PeerSyncState): boolean {
+    const { root } = peer.reported
+    if (root === EMPTY || root === this.#table.allowed.root) peer.isRefused = false
+    else if (root !== peer.pulledRoot) return false
+    this.#settle(peer, peer.reported)
     return true
   }
 
   /** Whether we lack the counters of a peer's stranded entries. Stays false until the peer's next STATE, even if our own entries change. */
-  #lacksCounters(partner: Partner): boolean {
-    const root = partner.strandedRoot
+  #lacksCounters(peer: PeerSyncState): boolean {
+    const root = peer.strandedRoot
     if (root === undefined) return false
     if (root !== this.#table.stranded.root && !this.#strandedRoots.has(root)) return true
-    partner.strandedRoot = undefined
+    peer.strandedRoot = undefined
     return false
   }
 
-  #settle(partner: Partner, { root, asked, answered }: Reported): void {
-    partner.pulledRoot = root
-    partner.isCaughtUp = true
-    partner.isSilent = false
-    partner.confirmed = Math.max(partner.confirmed, answered)
-    if (partner.isHolder) this.#isCaughtUp = true
-    if (partner.reported.asked === asked) partner.reported = { ...partner.reported, asked: 0 }
-    if (asked > 0 && !partner.isRefused) {
-      partner.queueConfirmation({ number: asked, changeCount: this.#table.changeCount })
-      this.#confirmSaved(partner)
+  #settle(peer: PeerSyncState, { root, asked, answered }: Reported): void {
+    peer.pulledRoot = root
+    peer.isCaughtUp = true
+    peer.isSilent = false
+    peer.confirmed = Math.max(peer.confirmed, answered)
+    if (peer.isHolder) this.#isCaughtUp = true
+    if (peer.reported.asked === asked) peer.reported = { ...peer.reported, asked: 0 }
+    if (asked > 0 && !peer.isRefused) {
+      peer.queueConfirmation({ number: asked, changeCount: this.#table.changeCount })
+      this.#confirmSaved(peer)
     }
     // Reply with our root, because the peer may lack entries too. Never reply to a reply: a refused entry would make that loop forever.
-    const isDue = partner.awaitsReply && this.#isOpen && root !== this.#table.allowed.root
-    partner.awaitsReply = false
-    if (isDue && this.#options.isHolder) this.#sendState(partner, true)
+    const isDue = peer.awaitsReply && this.#isOpen && root !== this.#table.allowed.root
+    peer.awaitsReply = false
+    if (isDue && this.#options.isHolder) this.#sendState(peer, true)
   }
 
-  #confirmSaved(partner: Partner): void {
-    const number = partner.takeConfirmable(this.#savedCount)
+  #confirmSaved(peer: PeerSyncState): void {
+    const number = peer.takeConfirmable(this.#savedCount)
     if (number === 0) return
-    this.#send([partner.uuid], { type: 'confirmed', number, root: this.#table.allowed.root })
+    this.#send([peer.uuid], { type: 'confirmed', number, root: this.#table.allowed.root })
   }
 
   /** Does what is due. */
@@ -424,103 +424,104 @@ export class Replica {
     }
 
     if (this.#now >= this.#roundAt()) {
-      for (const partner of this.#rounds.take([...this.#partners.values()], this.#now))
-        this.#sendState(partner)
+      for (const peer of this.#antiEntropy.take([...this.#peers.values()], this.#now))
+        this.#sendState(peer)
     }
 
-    for (const partner of this.#wanted) {
-      if (this.#merkleSync !== undefined) break
-      const isKnown = this.#settleIfKnown(partner)
-      this.#wanted.delete(partner)
-      if (!isKnown || partner.isUnderReview || this.#lacksCounters(partner))
-        this.#begin(partner, isKnown)
+    for (const peer of this.#wanted) {
+      if (this.#sync !== undefined) break
+      const isKnown = this.#settleIfKnown(peer)
+      this.#wanted.delete(peer)
+      if (!isKnown || peer.isUnderReview || this.#lacksCounters(peer)) this.#begin(peer, isKnown)
     }
 
     if (this.#isOpen || !this.#canOpen()) return
     this.#isOpen = true
     this.#foundAt = NEVER
     this.#heardAt = NEVER
-    if (this.#options.isHolder)
-      for (const partner of this.#partners.values()) this.#sendState(partner)
+    if (this.#options.isHolder) for (const peer of this.#peers.values()) this.#sendState(peer)
     this.#sendStateSoon()
   }
 
   #canOpen(): boolean {
     if (this.#isSearching) return false
     const holders = this.holders()
-    const isDone = (one: Partner): boolean => one.isCaughtUp && !this.#lacksCounters(one)
+    const isDone = (one: PeerSyncState): boolean => one.isCaughtUp && !this.#lacksCounters(one)
     if (!holders.every((one) => isDone(one) || one.isSilent)) return false
-    const heard = [...this.#partners.values()].filter(({ isHolder }) => isHolder !== undefined)
+    const heard = [...this.#peers.values()].filter(({ isHolder }) => isHolder !== undefined)
     if (heard.length < this.#options.peerCount() && this.#heardAt !== NEVER) return false
     if (this.#foundAt === NEVER) return true
     return holders.some((one) => one.isOpen && one.pulledRoot === one.reported.root)
   }
 
-  #begin(partner: Partner, isStranded: boolean): void {
-    const pull = new Pull(isStranded ? this.#table.stranded : this.#table.allowed, isStranded)
+  #begin(peer: PeerSyncState, isStranded: boolean): void {
+    const merkleSync = new MerkleSync(
+      isStranded ? this.#table.stranded : this.#table.allowed,
+      isStranded,
+    )
     if (!isStranded) {
-      partner.isRefused = false
-      partner.pulledRoot = undefined
+      peer.isRefused = false
+      peer.pulledRoot = undefined
     }
-    const { reported, strandedRoot } = partner
-    const isReview = isStranded && partner.isUnderReview
-    this.#merkleSync = {
-      partner,
-      pull,
+    const { reported, strandedRoot } = peer
+    const isReview = isStranded && peer.isUnderReview
+    this.#sync = {
+      peer,
+      merkleSync,
       reported,
       strandedRoot,
       isReview,
       beganAt: this.#now,
       movedAt: this.#now,
     }
-    this.#request(this.#merkleSync)
+    this.#request(this.#sync)
   }
 
-  #request({ partner, pull, reported, strandedRoot, isReview }: MerkleSync): void {
-    const request = pull.next(++this.#number)
+  #request({ peer, merkleSync, reported, strandedRoot, isReview }: SyncInProgress): void {
+    const request = merkleSync.next(++this.#number)
     if (request !== undefined) {
-      this.#send([partner.uuid], request)
+      this.#send([peer.uuid], request)
       return
     }
-    this.#merkleSync = undefined
-    partner.resetPatience()
-    if (isReview) partner.isUnderReview = false
-    if (!pull.isStranded) this.#settle(partner, reported)
+    this.#sync = undefined
+    peer.resetPatience()
+    if (isReview) peer.isUnderReview = false
+    if (!merkleSync.isStranded) this.#settle(peer, reported)
     else if (strandedRoot !== undefined) this.#strandedRoots.set(strandedRoot, true)
-    if (partner.isUnderReview || this.#lacksCounters(partner)) this.#wanted.add(partner)
+    if (peer.isUnderReview || this.#lacksCounters(peer)) this.#wanted.add(peer)
   }
 
   /** A slow peer must not keep the others waiting. */
-  #deadlineOf({ partner, beganAt, movedAt }: MerkleSync): number {
-    const isAwaited = this.#wanted.size > Number(this.#wanted.has(partner))
-    return (isAwaited ? beganAt : movedAt) + partner.patienceMs
+  #deadlineOf({ peer, beganAt, movedAt }: SyncInProgress): number {
+    const isAwaited = this.#wanted.size > Number(this.#wanted.has(peer))
+    return (isAwaited ? beganAt : movedAt) + peer.patienceMs
   }
 
   #retryRefused(): void {
-    for (const partner of this.#partners.values()) {
-      partner.pulledRoot = undefined
-      if (!partner.isRefused || !partner.isHolder) continue
+    for (const peer of this.#peers.values()) {
+      peer.pulledRoot = undefined
+      if (!peer.isRefused || !peer.isHolder) continue
       // Force a sync with a dummy root hash, because the peer's real one is unknown after a refused PUSH.
-      partner.reported = { ...partner.reported, root: '' }
-      this.#wanted.add(partner)
+      peer.reported = { ...peer.reported, root: '' }
+      this.#wanted.add(peer)
     }
   }
 
   #sendStateSoon(): void {
-    if (this.#options.isHolder && this.#isOpen) this.#rounds.hurry(this.#now)
+    if (this.#options.isHolder && this.#isOpen) this.#antiEntropy.hurry(this.#now)
   }
 
   /** Delays the next anti-entropy round while a sync is advancing, because the root hash is about to change. */
   #roundAt(): number {
-    return Math.max(this.#rounds.dueAt, (this.#merkleSync?.movedAt ?? -NEVER) + ROUND_MIN_MS)
+    return Math.max(this.#antiEntropy.dueAt, (this.#sync?.movedAt ?? -NEVER) + ROUND_MIN_MS)
   }
 
-  #sendState(partner: Partner, isReply = false): void {
+  #sendState(peer: PeerSyncState, isReply = false): void {
     const [{ root }, isOpen] = [this.#table.allowed, this.#isOpen]
     const { isHolder } = this.#options
     const stranded = isHolder ? this.#table.stranded.root : EMPTY
-    partner.isMissed = false
-    this.#send([partner.uuid], {
+    peer.isMissed = false
+    this.#send([peer.uuid], {
       type: 'state',
       isHolder,
       isOpen,

@@ -4,7 +4,7 @@
 // Spec: harmony.md 7.12, 7.13 and 7.15.
 
 import { NEVER } from '../base/time.ts'
-import type { RoundTrips } from './round-trip-times.ts'
+import type { RoundTripTimes } from './round-trip-times.ts'
 
 /** Up to this many peers cannot congest a network, and may all be silent for unrelated reasons. */
 export const FEW_PEERS = 12
@@ -53,11 +53,11 @@ export interface Attempt {
 export interface Surroundings {
   /** How many nodes may be dialling or pinging at the same time. */
   readonly crowdCount: number
-  readonly roundTrips: RoundTrips
+  readonly roundTrips: RoundTripTimes
 }
 
 /** Paces one kind of attempt. Only the delay above the base delay (the lowest one measured) counts as queueing. */
-export class Pace {
+export class CongestionControl {
   readonly #attempt: Attempt
   readonly #surroundings: Surroundings
   /** When each attempt in progress began, the oldest first. */

@@ -34,7 +34,7 @@ import { limitGroups } from './incoming-messages.ts'
 import type { ConnectionId } from './link-state.ts'
 import { measure, write } from './outgoing-messages.ts'
 import { closePending, forget } from './peer-cleanup.ts'
-import type { Core } from './peer-machine-state.ts'
+import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { type PendingConnection, refusalOf } from './pending-connections.ts'
 import { expectAnswer, startProbe } from './probe-rules.ts'
@@ -54,16 +54,16 @@ const CROSSED_WAITS = 4
 
 /** Handles a successful dial. The node that answered may not be the peer, but another node that has taken over its port. */
 export function handleReached(
-  core: Core,
+  state: PeerMachineState,
   peer: PeerRecord,
   connection: ConnectionId,
   up: Up,
 ): void {
   const { uuid, contact } = up
-  if (peer.isSeed && uuid !== undefined && !identify(core, peer, uuid)) return
+  if (peer.isSeed && uuid !== undefined && !identify(state, peer, uuid)) return
   if (uuid !== peer.uuid && (uuid !== undefined || peer.named || isDeviceUuid(peer.uuid))) {
-    core.count('wrong-owner')
-    leaveEndpoint(core, peer, { reason: 'another node is at its endpoint', nobodyListens: true })
+    state.count('wrong-owner')
+    leaveEndpoint(state, peer, { reason: 'another node is at its endpoint', nobodyListens: true })
     return
   }
 
@@ -72,89 +72,89 @@ export function handleReached(
     kept !== undefined && contact?.continues && canHaveRead(peer.mailbox, contact.read)
   if (peer.present && kept !== undefined && !isContinued) {
     // Another node may be pretending to be this peer.
-    leaveEndpoint(core, peer, { reason: 'it does not know this contact', isForgotten: true })
+    leaveEndpoint(state, peer, { reason: 'it does not know this contact', isForgotten: true })
     return
   }
 
-  if (isContinued) core.jams.handleContinued(peer, contact, core.now)
+  if (isContinued) state.stalledSessions.handleContinued(peer, contact, state.now)
   peer.handleClaim(up.claim)
-  core.connections.handleReached(peer, connection, up)
+  state.connections.handleReached(peer, connection, up)
   peer.resumption.handleReached(contact)
   peer.addressBook.handleReached()
 
   if (!isContinued && !peer.present) {
-    greet(core, peer)
+    greet(state, peer)
     return
   }
 
-  const wasSilent = isLate(core, peer)
+  const wasSilent = isLate(state, peer)
   // Resuming the session is a sign of life.
-  if (isContinued) peer.liveness.handleData(core.now)
+  if (isContinued) peer.liveness.handleData(state.now)
   // Reconnecting helped this silent peer, so reconnect the next one too.
-  if (wasSilent) reconnectSilent(core)
+  if (wasSilent) reconnectSilent(state)
 
-  core.count('continued')
-  core.trace({ type: 'returned', uuid: peer.uuid, endpoint: peer.endpoint })
+  state.count('continued')
+  state.trace({ type: 'returned', uuid: peer.uuid, endpoint: peer.endpoint })
   // A peer that has not entered may refuse each such connection, because it still has our former session.
-  if (peer.present && !core.jams.repeats(peer)) peer.backoff.handleResumed()
-  core.change(peer, 'greet')
-  write(core, peer)
+  if (peer.present && !state.stalledSessions.repeats(peer)) peer.backoff.handleResumed()
+  state.change(peer, 'greet')
+  write(state, peer)
 }
 
 /** Another node is at the endpoint of a peer. Nothing is sent to it. */
-function leaveEndpoint(core: Core, peer: PeerRecord, failure: DialFailure): void {
+function leaveEndpoint(state: PeerMachineState, peer: PeerRecord, failure: DialFailure): void {
   const { endpoint } = peer
-  core.connections.closeOutbound(peer, failure.reason)
-  handleDialFailure(core, peer, failure)
-  core.dials.markVacant(endpoint, peer)
+  state.connections.closeOutbound(peer, failure.reason)
+  handleDialFailure(state, peer, failure)
+  state.dials.markVacant(endpoint, peer)
 }
 
 // Connections that we accepted.
 
 /** A connection was accepted. */
-export function handleInbound(core: Core, connection: ConnectionId, up: Up): void {
+export function handleInbound(state: PeerMachineState, connection: ConnectionId, up: Up): void {
   const { uuid, address, contact, claim } = up
-  if (uuid === undefined || uuid === core.options.uuid) {
-    core.count('arrival-identity')
-    core.connections.close(connection, 'it did not identify itself as another ZRE node')
+  if (uuid === undefined || uuid === state.options.uuid) {
+    state.count('arrival-identity')
+    state.connections.close(connection, 'it did not identify itself as another ZRE node')
     return
   }
 
   if (up.sequence !== undefined) {
-    core.count('return-refused')
-    core.connections.close(connection, 'a contact with an older Lyre begins again')
+    state.count('return-refused')
+    state.connections.close(connection, 'a contact with an older Lyre begins again')
     return
   }
 
-  const peer = core.peers.get(uuid)
+  const peer = state.peers.get(uuid)
   if (contact?.continues && peer?.heard) {
-    handleContinued(core, peer, connection, { ...contact, address })
+    handleContinued(state, peer, connection, { ...contact, address })
     return
   }
   if (contact !== undefined && contact.told > 0) {
-    core.connections.close(connection, 'its contact has just ended')
+    state.connections.close(connection, 'its contact has just ended')
     return
   }
 
   const token = contact?.token
-  const former = contact?.continues ? core.pendingConnections.withToken(token) : undefined
-  if (former !== undefined) closePending(core, former, 'its node continues over a new connection')
+  const former = contact?.continues ? state.pendingConnections.withToken(token) : undefined
+  if (former !== undefined) closePending(state, former, 'its node continues over a new connection')
 
   const { reportsProgress = false, keepsRoll = false, tellsStatus = false } = contact ?? {}
   const identity = { uuid, address, token, reportsProgress, keepsRoll, tellsStatus, claim }
-  const { pending, evicted } = core.pendingConnections.add(connection, identity, core.now)
+  const { pending, evicted } = state.pendingConnections.add(connection, identity, state.now)
   if (pending === undefined || evicted !== undefined) {
     const reason = 'too many connections without a HELLO, and most come from its address'
-    core.count('arrivals-limit')
-    if (evicted !== undefined) closePending(core, evicted, reason)
-    else core.connections.close(connection, reason)
+    state.count('arrivals-limit')
+    if (evicted !== undefined) closePending(state, evicted, reason)
+    else state.connections.close(connection, reason)
   }
-  if (pending !== undefined) sweepLater(core)
+  if (pending !== undefined) sweepLater(state)
 }
 
 /** A peer proved its identity and resumes its session over a new connection. */
 function handleContinued(
-  core: Core,
+  state: PeerMachineState,
   peer: PeerRecord,
   connection: ConnectionId,
   offer: ContactOffer & { readonly address: string },
@@ -168,128 +168,130 @@ function handleContinued(
   // messages since it dialled.
   const isDelayed = inbound !== undefined && connection > inbound
   if (isDelayed || (isShareable && read < (peer.mailbox.kept?.confirmed ?? 0))) {
-    core.connections.close(connection, 'its handshake was delayed')
+    state.connections.close(connection, 'its handshake was delayed')
     return
   }
 
-  core.jams.handleContinued(peer, offer, core.now)
-  core.connections.replaceInbound(peer, connection, 'the peer continues over a new connection')
-  core.count('went-on')
-  core.trace({ type: 'went-on', uuid: peer.uuid, endpoint: peer.endpoint })
+  state.stalledSessions.handleContinued(peer, offer, state.now)
+  state.connections.replaceInbound(peer, connection, 'the peer continues over a new connection')
+  state.count('went-on')
+  state.trace({ type: 'went-on', uuid: peer.uuid, endpoint: peer.endpoint })
 
-  peer.liveness.handleData(core.now)
+  peer.liveness.handleData(state.now)
   peer.addressBook.handleAccepted(address, { isResumed: true })
   peer.resumption.handleResumed(offer)
 
-  core.effects.push({ type: 'hold', connection })
-  shareResumed(core, peer, { wasShared })
-  if (peer.present && peer.inbound === connection) core.effects.push({ type: 'resume', connection })
+  state.effects.push({ type: 'hold', connection })
+  shareResumed(state, peer, { wasShared })
+  if (peer.present && peer.inbound === connection)
+    state.effects.push({ type: 'resume', connection })
 
   if (inbound !== undefined && !wasShared && peer.detectsDeadLinks) {
     peer.liveness.suspectStall()
-    measure(core, peer)
+    measure(state, peer)
   }
 }
 
 /** A message arrived over a connection that has not sent its HELLO. */
 export function handlePendingMessage(
-  core: Core,
+  state: PeerMachineState,
   pending: PendingConnection,
   message: ZreMessage,
 ): void {
   if (pending.hello !== undefined) {
-    core.count('message-while-held')
+    state.count('message-while-held')
     return
   }
 
-  const peer = core.peers.get(pending.uuid)
+  const peer = state.peers.get(pending.uuid)
   if (message.type !== 'hello') {
-    core.count('before-hello')
+    state.count('before-hello')
     // libzmq reconnects without sending a new HELLO. So set a deadline, after which we send another HELLO to make the peer greet again.
-    if (peer?.contact === 'greeted' && !core.probes.isProbed(peer)) {
-      expectAnswer(core, peer, { cause: 'link', ms: ANSWER_TIMEOUT_MS })
+    if (peer?.contact === 'greeted' && !state.probes.isProbed(peer)) {
+      expectAnswer(state, peer, { cause: 'link', ms: ANSWER_TIMEOUT_MS })
     }
-    if (core.pendingConnections.ignore(pending)) closePending(core, pending, 'no HELLO came first')
+    if (state.pendingConnections.ignore(pending))
+      closePending(state, pending, 'no HELLO came first')
     return
   }
 
-  const refusal = refusalOf(message, core.options.limits.peerGroupsMax)
+  const refusal = refusalOf(message, state.options.limits.peerGroupsMax)
   if (refusal !== undefined) {
-    core.count('hello-refused')
-    closePending(core, pending, refusal)
+    state.count('hello-refused')
+    closePending(state, pending, refusal)
     return
   }
 
-  const seed = seedOf(core, pending, message)
-  if (seed !== undefined) identify(core, seed, pending.uuid)
-  if (peer?.heard) handleNewcomer(core, peer, pending, message)
-  else accept(core, pending, message)
+  const seed = seedOf(state, pending, message)
+  if (seed !== undefined) identify(state, seed, pending.uuid)
+  if (peer?.heard) handleNewcomer(state, peer, pending, message)
+  else accept(state, pending, message)
 }
 
 /** Another connection sends a HELLO with the uuid of a peer. It is held while we probe the peer (harmony.md 5.4). */
 function handleNewcomer(
-  core: Core,
+  state: PeerMachineState,
   peer: PeerRecord,
   pending: PendingConnection,
   hello: Hello,
 ): void {
-  const { probes } = core
+  const { probes } = state
   const probe = probes.about(peer)
   if (probe?.newcomer !== undefined) {
-    core.count('second-connection')
-    closePending(core, pending, 'another connection claims to be this peer already')
+    state.count('second-connection')
+    closePending(state, pending, 'another connection claims to be this peer already')
     return
   }
 
   pending.hello = hello
   if (probe === undefined) probes.open(peer, { cause: 'restart', until: NEVER, newcomer: pending })
   else probe.newcomer = pending
-  core.effects.push({ type: 'hold', connection: pending.connection })
+  state.effects.push({ type: 'hold', connection: pending.connection })
   if (!peer.present) {
     peer.addressBook.handleReport(reachable(hello.endpoint, pending.address))
   }
 
   if (!peer.present && peer.inbound === undefined) {
     // The old session has no connection left that we could probe, so it ends at once.
-    core.end(peer, { cause: 'restart', reason: 'it greets this node again' })
+    state.end(peer, { cause: 'restart', reason: 'it greets this node again' })
   } else if (isSuccessor(hello.headers, peer.headers) && isLost(peer)) {
-    endReplaced(core, peer, false)
+    endReplaced(state, peer, false)
   } else {
-    startProbe(core, peer, 'restart')
+    startProbe(state, peer, 'restart')
   }
 }
 
 /** Assigns a pending connection to the peer that sent the HELLO. Reading from it pauses until our own connection is ready. */
-export function accept(core: Core, pending: PendingConnection, hello: Hello): void {
+export function accept(state: PeerMachineState, pending: PendingConnection, hello: Hello): void {
   const { connection, uuid, address } = pending
   const endpoint = reachable(hello.endpoint, address)
-  core.pendingConnections.remove(pending)
-  const peer = core.peers.get(uuid) ?? addPeer(core, { uuid, endpoint, source: 'hello' })
+  state.pendingConnections.remove(pending)
+  const peer = state.peers.get(uuid) ?? addPeer(state, { uuid, endpoint, source: 'hello' })
   if (peer === undefined) {
-    core.connections.close(connection, 'we know too many peers')
+    state.connections.close(connection, 'we know too many peers')
     return
   }
 
-  core.connections.accept(peer, connection)
+  state.connections.accept(peer, connection)
   peer.handleClaim(pending.claim)
   peer.backoff.hasTimedOut = false
-  peer.liveness.handleData(core.now)
+  peer.liveness.handleData(state.now)
   peer.addressBook.handleAccepted(address)
 
-  const waitMs = adoptHelloEndpoint(core, peer, { endpoint, address })
-  applyHello(core, peer, hello)
+  const waitMs = adoptHelloEndpoint(state, peer, { endpoint, address })
+  applyHello(state, peer, hello)
   peer.resumption.handleAccepted(pending)
-  endPreviousIncarnation(core, peer)
-  core.change(peer, 'hello')
+  endPreviousIncarnation(state, peer)
+  state.change(peer, 'hello')
 
-  if (peer.present || (peer.link.state === 'down' && inheritConnection(core, peer))) return
-  if (connectsFromItsEndpoint(peer)) core.refusals.excuse(peer.endpoint)
-  core.effects.push({ type: 'hold', connection })
+  if (peer.present || (peer.link.state === 'down' && inheritConnection(state, peer))) return
+  if (connectsFromItsEndpoint(peer)) state.refusals.allowDial(peer.endpoint)
+  state.effects.push({ type: 'hold', connection })
   if (peer.link.state !== 'down') return
 
   // The peer is running, so dial it soon. Keep a minimum pause, so that a peer cannot make us dial in a tight loop.
-  core.dials.waitAtMost(peer, waitMs)
-  shareIfCrowded(core, peer)
+  state.dials.waitAtMost(peer, waitMs)
+  shareIfCrowded(state, peer)
 }
 
 /**
@@ -297,7 +299,7 @@ export function accept(core: Core, pending: PendingConnection, hello: Hello): vo
  * @returns how long to wait before the next dial.
  */
 function adoptHelloEndpoint(
-  core: Core,
+  state: PeerMachineState,
   peer: PeerRecord,
   { endpoint, address }: { readonly endpoint: string; readonly address: string },
 ): number {
@@ -306,83 +308,84 @@ function adoptHelloEndpoint(
 
   if (isNew) {
     peer.addressBook.handleReport(endpoint)
-    const isElsewhere = !leadsTo(core, address, peer)
+    const isElsewhere = !leadsTo(state, address, peer)
     const isDoubtful = isElsewhere || (!peer.named && peer.mailbox.waiting.messages > 0)
     if (peer.link.state !== 'down' && isDoubtful) {
       // Abort our dial or connection: only discovery says that the node there has this uuid, and anybody can claim any uuid.
-      core.count('greeted-elsewhere')
-      abortOutbound(core, peer, 'its HELLO names another endpoint')
+      state.count('greeted-elsewhere')
+      abortOutbound(state, peer, 'its HELLO names another endpoint')
       // Both nodes may have dialled each other at different addresses. Only one of them must change its connection (harmony.md
       // 2.13).
-      if (isElsewhere && core.options.uuid < peer.uuid) waitMs *= CROSSED_WAITS
+      if (isElsewhere && state.options.uuid < peer.uuid) waitMs *= CROSSED_WAITS
     }
   }
 
-  if (isUnanswered(core, peer)) {
+  if (isUnanswered(state, peer)) {
     // The peer was probably not there when that dial began. TCP retransmits with exponential backoff, so a new dial is faster.
-    abortOutbound(core, peer, 'its HELLO arrived, but the dial had no answer')
+    abortOutbound(state, peer, 'its HELLO arrived, but the dial had no answer')
   }
-  if (isNew && peer.link.state === 'down') peer.addressBook.handleOutcome('moved', core.now)
+  if (isNew && peer.link.state === 'down') peer.addressBook.handleOutcome('moved', state.now)
   return waitMs
 }
 
 /** Emits `enter` once both HELLOs are exchanged. The application sees the peer from now on. */
-export function enter(core: Core, peer: PeerRecord): void {
-  core.probes.withdraw(peer)
-  core.strangers.handleEntered(peer)
-  core.presentCount++
-  peer.handleEntered(core.now)
+export function enter(state: PeerMachineState, peer: PeerRecord): void {
+  state.probes.withdraw(peer)
+  state.evictionCandidates.handleEntered(peer)
+  state.presentCount++
+  peer.handleEntered(state.now)
 
-  core.effects.push({ type: 'enter', peer: peer.view() })
-  core.groups.enter(peer)
+  state.effects.push({ type: 'enter', peer: peer.view() })
+  state.groups.enter(peer)
   for (const group of peer.groups) {
-    core.effects.push({ type: 'join', peer: peer.view(), group })
+    state.effects.push({ type: 'join', peer: peer.view(), group })
   }
 
   peer.mailbox.open()
-  write(core, peer)
+  write(state, peer)
   const { inbound: connection } = peer
   if (connection !== undefined && isAccepted(connection))
-    core.effects.push({ type: 'resume', connection })
+    state.effects.push({ type: 'resume', connection })
 
-  if (core.probes.about(peer)?.newcomer !== undefined) startProbe(core, peer, 'restart')
+  if (state.probes.about(peer)?.newcomer !== undefined) startProbe(state, peer, 'restart')
   // Probe the peer if our HELLO is so old that it may have forgotten us. Not needed if its HELLO came over our connection.
   if (
     peer.resumable &&
     isAccepted(connection ?? -1) &&
-    core.now - peer.greetedAt >= ANSWER_TIMEOUT_MS
+    state.now - peer.greetedAt >= ANSWER_TIMEOUT_MS
   )
-    startProbe(core, peer, 'link')
+    startProbe(state, peer, 'link')
 
-  limitGroups(core, peer)
+  limitGroups(state, peer)
   // Drop dead peers now, or a program in a crash loop would be listed many times.
-  for (const other of core.peers.values()) if (other.present && !other.isUp) endIfGone(core, other)
+  for (const other of state.peers.values())
+    if (other.present && !other.isUp) endIfGone(state, other)
 }
 
 /** Another HELLO over the same connection means that the peer started again (harmony.md 5.1). */
 export function handleRestart(
-  core: Core,
+  state: PeerMachineState,
   peer: PeerRecord,
   connection: ConnectionId,
   hello: HelloMessage,
 ): void {
-  const refusal = refusalOf(hello, core.options.limits.peerGroupsMax)
+  const refusal = refusalOf(hello, state.options.limits.peerGroupsMax)
   if (refusal !== undefined) {
-    core.count('hello-refused')
-    core.end(peer, { cause: hello.sequence === 1 ? 'refused' : 'sequence', reason: refusal })
+    state.count('hello-refused')
+    state.end(peer, { cause: hello.sequence === 1 ? 'refused' : 'sequence', reason: refusal })
     return
   }
   if (peer.resumable) {
-    core.end(peer, { cause: 'sequence', reason: 'it sent two HELLOs over one connection' })
+    state.end(peer, { cause: 'sequence', reason: 'it sent two HELLOs over one connection' })
     return
   }
-  if (core.change(peer, 'lose-ours')) leave(core, peer, 'restart')
-  core.connections.closeOutbound(peer, 'the peer has started again')
-  core.probes.withdraw(peer)
-  peer.reset(core.now)
-  applyHello(core, peer, hello)
-  core.effects.push({ type: 'hold', connection })
-  core.dials.retry(peer)
+  if (state.change(peer, 'lose-ours')) leave(state, peer, 'restart')
+  state.connections.closeOutbound(peer, 'the peer has started again')
+  state.probes.withdraw(peer)
+  peer.reset(state.now)
+  applyHello(state, peer, hello)
+  state.effects.push({ type: 'hold', connection })
+  state.dials.retry(peer)
 }
 
 // Seeds: nodes of which only the endpoint is known.
@@ -392,27 +395,27 @@ export function handleRestart(
  * @returns false if the seed is this node, or a peer with a better connection. The seed's connection is then closed, and a peer that we
  * have not reached yet is dialled at the seed's endpoint.
  */
-function identify(core: Core, seed: PeerRecord, uuid: Uuid): boolean {
+function identify(state: PeerMachineState, seed: PeerRecord, uuid: Uuid): boolean {
   const { endpoint } = seed
-  const peer = core.peers.get(uuid)
+  const peer = state.peers.get(uuid)
   const isReached = peer !== undefined && (peer.present || peer.isUp)
   const isHeard = peer !== undefined && (peer.heard || peer.mailbox.waiting.messages > 0)
-  if (uuid === core.options.uuid || isReached || isHeard) {
-    forget(core, seed, 'its node is known already', uuid)
+  if (uuid === state.options.uuid || isReached || isHeard) {
+    forget(state, seed, 'its node is known already', uuid)
     if (peer === undefined) return false
     peer.addressBook.handleReport(endpoint)
     if (isReached) return false
-    abortOutbound(core, peer, 'it is reached elsewhere')
-    redialElsewhere(core, peer)
+    abortOutbound(state, peer, 'it is reached elsewhere')
+    redialElsewhere(state, peer)
     return false
   }
-  if (peer !== undefined) forget(core, peer, 'it is reached as a seed')
-  core.peers.delete(seed.uuid)
-  core.peers.set(uuid, seed)
+  if (peer !== undefined) forget(state, peer, 'it is reached as a seed')
+  state.peers.delete(seed.uuid)
+  state.peers.set(uuid, seed)
   seed.identify(uuid)
-  core.trace({ type: 'discovered', uuid, endpoint, reason: 'seed' })
+  state.trace({ type: 'discovered', uuid, endpoint, reason: 'seed' })
   const greeted = seed.isUp
-  core.effects.push({ type: 'seed', endpoint, uuid, greeted, reason: '' })
+  state.effects.push({ type: 'seed', endpoint, uuid, greeted, reason: '' })
   return true
 }
 
@@ -421,25 +424,25 @@ function identify(core: Core, seed: PeerRecord, uuid: Uuid): boolean {
  * (harmony.md 8.2).
  */
 function seedOf(
-  core: Core,
+  state: PeerMachineState,
   { address, uuid }: PendingConnection,
   { endpoint }: Hello,
 ): PeerRecord | undefined {
   const { port } = parseEndpoint(endpoint) as { readonly port: number }
   for (const host of [address, '127.0.0.1', '::1']) {
-    const owner = core.connections.ownerOf(formatEndpoint(host, port))
+    const owner = state.connections.ownerOf(formatEndpoint(host, port))
     // A connected seed did not identify itself in its handshake, so it cannot have proved a device uuid.
     if (owner?.isUp && isDeviceUuid(uuid)) continue
-    if (owner?.isSeed && leadsTo(core, address, owner)) return owner
+    if (owner?.isSeed && leadsTo(state, address, owner)) return owner
   }
   return undefined
 }
 
 /** Whether the peer's endpoint leads to `address`: its host is that address, or is loopback while the address is one of ours. */
-function leadsTo(core: Core, address: string, { endpoint }: PeerRecord): boolean {
+function leadsTo(state: PeerMachineState, address: string, { endpoint }: PeerRecord): boolean {
   const { host } = parseEndpoint(endpoint) as { readonly host: string }
   const isOurs = (own: OwnEndpoint) => parseEndpoint(own.endpoint)?.host === address
-  return host === address || (isLoopback(host) && core.ownEndpoints.some(isOurs))
+  return host === address || (isLoopback(host) && state.ownEndpoints.some(isOurs))
 }
 
 // Nodes that restarted with another uuid.
@@ -447,23 +450,23 @@ function leadsTo(core: Core, address: string, { endpoint }: PeerRecord): boolean
 /**
  * Removes the previous incarnation of a node that restarted. Anybody can claim any id, so the old peer is probed first (harmony.md 9.2).
  */
-function endPreviousIncarnation(core: Core, successor: PeerRecord): void {
+function endPreviousIncarnation(state: PeerMachineState, successor: PeerRecord): void {
   if (successor.headers[ID_HEADER] === undefined) return
-  for (const peer of core.peers.values()) {
+  for (const peer of state.peers.values()) {
     if (peer === successor || !peer.present) continue
     // Anybody can copy a stable id, but not a device key (device.md 4.6).
     if (peer.claim !== undefined && peer.claim.id !== successor.claim?.id) continue
     const isFormer = isSuccessor(successor.headers, peer.headers)
     if (!isFormer && !isSameStart(successor.headers, peer.headers)) continue
-    core.count('superseded')
-    if (isFormer && isLost(peer)) endReplaced(core, peer, true)
-    else startProbe(core, peer, 'restart', true)
+    state.count('superseded')
+    if (isFormer && isLost(peer)) endReplaced(state, peer, true)
+    else startProbe(state, peer, 'restart', true)
   }
 }
 
-function endReplaced(core: Core, peer: PeerRecord, isReplaced: boolean): void {
+function endReplaced(state: PeerMachineState, peer: PeerRecord, isReplaced: boolean): void {
   const reason = 'it has started again'
-  core.end(peer, { cause: 'restart', reason, isReplaced })
+  state.end(peer, { cause: 'restart', reason, isReplaced })
 }
 
 /** Whether these headers belong to the same node after a later start (harmony.md 9.1). */

@@ -8,7 +8,7 @@ import { applyHello, greet } from './hello-exchange.ts'
 import type { ConnectionId } from './link-state.ts'
 import { isQuiet } from './liveness.ts'
 import { ping, write } from './outgoing-messages.ts'
-import type { Core } from './peer-machine-state.ts'
+import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { refusalOf } from './pending-connections.ts'
 
@@ -23,23 +23,23 @@ function mayShare(peer: PeerRecord): boolean {
 // We send over the connection of the peer.
 
 /** Uses the connection of a peer if we have had none of our own for too long. */
-export function shareIfOneWay(core: Core, peer: PeerRecord): void {
-  if (isOneWay(peer, core.now)) share(core, peer, { isNew: false })
+export function shareIfOneWay(state: PeerMachineState, peer: PeerRecord): void {
+  if (isOneWay(peer, state.now)) share(state, peer, { isNew: false })
 }
 
 /** A peer has sent its HELLO. With many nodes on a slow network, a second connection per pair would double the time to connect all. */
-export function shareIfCrowded(core: Core, peer: PeerRecord): void {
-  if (core.isCrowded) share(core, peer, { isNew: false })
+export function shareIfCrowded(state: PeerMachineState, peer: PeerRecord): void {
+  if (state.isCrowded) share(state, peer, { isNew: false })
 }
 
 /** A peer has resumed its session over a new connection. Shares it if the previous one was shared, or if we cannot dial the peer. */
 export function shareResumed(
-  core: Core,
+  state: PeerMachineState,
   peer: PeerRecord,
   { wasShared }: { readonly wasShared: boolean },
 ): void {
-  if (wasShared || peer.addressBook.isUndialable || isOneWay(peer, core.now))
-    share(core, peer, { isNew: true })
+  if (wasShared || peer.addressBook.isUndialable || isOneWay(peer, state.now))
+    share(state, peer, { isNew: true })
 }
 
 function isOneWay({ link }: PeerRecord, now: number): boolean {
@@ -47,33 +47,37 @@ function isOneWay({ link }: PeerRecord, now: number): boolean {
 }
 
 /** Starts sending over the peer's inbound connection. @param isNew whether a handshake has just told us how many messages it received. */
-function share(core: Core, peer: PeerRecord, { isNew }: { readonly isNew: boolean }): void {
+function share(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  { isNew }: { readonly isNew: boolean },
+): void {
   const { inbound } = peer
   if (inbound === undefined || !mayShare(peer)) return
 
-  core.connections.closeOutbound(peer, 'its own connection is used in both directions')
+  state.connections.closeOutbound(peer, 'its own connection is used in both directions')
   const { kept } = peer.mailbox
-  const epoch = peer.epoch + (core.greeted.has(peer.uuid) ? 1 : 0)
+  const epoch = peer.epoch + (state.greeted.has(peer.uuid) ? 1 : 0)
   if (kept !== undefined && !peer.resumption.hasReportedCount(peer.mailbox, epoch, { isNew })) {
     const reason = 'it has to say what it has read'
     if (isNew) {
-      core.end(peer, { cause: 'link', reason: 'it does not know this contact' })
+      state.end(peer, { cause: 'link', reason: 'it does not know this contact' })
     } else {
-      core.connections.closeInbound(peer, reason)
-      core.dials.retrySoon(peer)
+      state.connections.closeInbound(peer, reason)
+      state.dials.retrySoon(peer)
     }
     return
   }
 
-  peer.addressBook.handleShared(core.now, { isNew })
-  core.connections.share(peer, inbound)
+  peer.addressBook.handleShared(state.now, { isNew })
+  state.connections.share(peer, inbound)
   if (kept === undefined && !peer.present) {
-    greet(core, peer)
+    greet(state, peer)
     return
   }
 
-  core.change(peer, 'greet')
-  write(core, peer)
+  state.change(peer, 'greet')
+  write(state, peer)
 }
 
 // The peer sends over our connection.
@@ -83,41 +87,41 @@ function share(core: Core, peer: PeerRecord, { isNew }: { readonly isNew: boolea
  * @returns whether the message still has to be handled.
  */
 export function receiveOverOutbound(
-  core: Core,
+  state: PeerMachineState,
   peer: PeerRecord,
   connection: ConnectionId,
   message: ZreMessage,
 ): boolean {
-  if (core.endpoint === undefined) {
+  if (state.endpoint === undefined) {
     // This node is stopping. It kept reading its own connection for PING answers, and stops at the first message (harmony.md 6.5).
-    core.effects.push({ type: 'hold', connection })
+    state.effects.push({ type: 'hold', connection })
     return false
   }
 
   const isHello = message.type === 'hello'
   if (!mayShare(peer) || !peer.isUp || (!isHello && !peer.heard)) {
-    core.count('message-from-inbox')
+    state.count('message-from-inbox')
     return false
   }
 
-  core.connections.replaceInbound(peer, connection, 'the peer now sends over our connection')
+  state.connections.replaceInbound(peer, connection, 'the peer now sends over our connection')
   if (peer.resumption.handleShared({ isHello }) || !isHello) return true
 
-  const refusal = refusalOf(message, core.options.limits.peerGroupsMax)
+  const refusal = refusalOf(message, state.options.limits.peerGroupsMax)
   if (refusal !== undefined) {
-    core.count('hello-refused')
-    core.end(peer, { cause: 'refused', reason: refusal })
+    state.count('hello-refused')
+    state.end(peer, { cause: 'refused', reason: refusal })
     return false
   }
 
   if (peer.heard) {
     // The peer began a new session instead of resuming the one on its own connection.
-    if (core.change(peer, 'lose-theirs')) leave(core, peer, 'restart', { isRead: true })
+    if (state.change(peer, 'lose-theirs')) leave(state, peer, 'restart', { isRead: true })
     peer.reset()
   }
 
-  applyHello(core, peer, message)
-  core.change(peer, 'hello')
+  applyHello(state, peer, message)
+  state.change(peer, 'hello')
   return false
 }
 
@@ -125,16 +129,16 @@ export function receiveOverOutbound(
  * Pings a peer that got our HELLO but has not sent its own, and redials if there is no answer. A peer that cannot dial us sends its HELLO
  * over our connection, and neither side would otherwise notice that this connection is dead (harmony.md 5.13).
  */
-export function checkGreeted(core: Core, peer: PeerRecord): void {
+export function checkGreeted(state: PeerMachineState, peer: PeerRecord): void {
   if (!mayShare(peer)) return
-  const { now, options } = core
-  const request = core.confirmations.requestTo(peer)
+  const { now, options } = state
+  const request = state.confirmations.requestTo(peer)
   if (!isQuiet(now - Math.max(peer.greetedAt, peer.liveness.wholeAt), options)) return
   if (request === undefined) {
     // If the peer sends over a dead connection, this PING makes it open another one.
-    ping(core, peer)
-  } else if (isQuiet(now - request.at - core.roundTrips.longestMs, options)) {
-    abortOutbound(core, peer, 'it does not answer')
-    core.dials.retrySoon(peer)
+    ping(state, peer)
+  } else if (isQuiet(now - request.at - state.roundTrips.longestMs, options)) {
+    abortOutbound(state, peer, 'it does not answer')
+    state.dials.retrySoon(peer)
   }
 }

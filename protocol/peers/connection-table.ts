@@ -9,7 +9,7 @@ import type { Dials } from './dial-scheduler.ts'
 import type { Effect, Up } from './effects.ts'
 import type { ConnectionId, Link } from './link-state.ts'
 import type { PeerRecord } from './peer-record.ts'
-import type { Suspects } from './quiet-peer-queue.ts'
+import type { QuietPeerQueue } from './quiet-peer-queue.ts'
 
 /** The components of the peer machine that are notified when a link changes. */
 interface Listeners {
@@ -17,7 +17,7 @@ interface Listeners {
   readonly confirmations: Confirmations
   readonly dials: Dials
   readonly effects: Queue<Effect>
-  readonly suspects: Suspects
+  readonly quietPeers: QuietPeerQueue
 }
 
 /** Whether the other side dialled a connection. */
@@ -26,7 +26,7 @@ export function isAccepted(connection: ConnectionId): boolean {
 }
 
 /** The connections whose peer is known. Until then, an accepted connection is in PendingConnections. */
-export class Connections {
+export class ConnectionTable {
   readonly #listeners: Listeners
   readonly #peers = new Map<ConnectionId, PeerRecord>()
   /** The peer that owns each endpoint. There is only one, because an inbox keeps only one connection from this node. */
@@ -142,12 +142,12 @@ export class Connections {
   }
 
   #detach(peer: PeerRecord): void {
-    const { clock, confirmations, dials, suspects } = this.#listeners
+    const { clock, confirmations, dials, quietPeers } = this.#listeners
     const { link, endpoint } = peer
     if (link.state === 'dialling') dials.end(peer, { isAnswered: false })
     if (this.#owners.get(endpoint) === peer) this.#owners.delete(endpoint)
     confirmations.remove(peer)
-    suspects.remove(peer, this.#listeners.clock.now)
+    quietPeers.remove(peer, this.#listeners.clock.now)
     peer.link = { state: 'down', downAt: 'downAt' in link ? link.downAt : clock.now }
     peer.mailbox.detach()
   }

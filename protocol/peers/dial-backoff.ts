@@ -9,7 +9,7 @@ const PAUSE_MAX_MS = 2_000
 const STABLE_MS = 10_000
 
 /** When a peer was last dialled, and how often that failed. */
-export class Backoff {
+export class DialBackoff {
   /** Whether the last dial timed out, and the peer has not connected or moved since. */
   hasTimedOut = false
   #failureCount = 0

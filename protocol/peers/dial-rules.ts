@@ -9,7 +9,7 @@ import type { Outcome } from './address-book.ts'
 import { DIAL, jitterOf } from './dial-scheduler.ts'
 import { isQuiet, sweepIntervalMs } from './liveness.ts'
 import { forget } from './peer-cleanup.ts'
-import type { Core } from './peer-machine-state.ts'
+import type { PeerMachineState } from './peer-machine-state.ts'
 import { PeerRecord, type Source } from './peer-record.ts'
 import { startProbe } from './probe-rules.ts'
 import { closeForRenewal } from './quiet-peer-pings.ts'
@@ -38,54 +38,54 @@ const UNREPORTED_MS = 3_000
 
 /** Adds a node. @returns undefined if there are too many. */
 export function addPeer(
-  core: Core,
+  state: PeerMachineState,
   node: { readonly uuid: Uuid; readonly endpoint: string; readonly source: Source },
 ): PeerRecord | undefined {
-  const { peers, dials, now } = core
+  const { peers, dials, now } = state
   const reporter = parseEndpoint(node.endpoint)?.host ?? ''
-  if (peers.size >= core.options.limits.peersMax && !evictStranger(core, node.source, reporter)) {
-    core.count('peers-limit')
+  if (peers.size >= state.options.limits.peersMax && !evictStranger(state, node.source, reporter)) {
+    state.count('peers-limit')
     return undefined
   }
   const { uuid, endpoint, source } = node
-  const peer = new PeerRecord(node, core.outbox.create(), now)
+  const peer = new PeerRecord(node, state.mailboxLimiter.create(), now)
   peers.set(uuid, peer)
-  if (source === 'seed') core.seedCount++
-  core.strangers.handleDiscovered(peer)
-  sweepLater(core)
+  if (source === 'seed') state.seedCount++
+  state.evictionCandidates.handleDiscovered(peer)
+  sweepLater(state)
   dials.waitFirst(peer)
-  core.trace({ type: 'discovered', uuid, endpoint, reason: source })
+  state.trace({ type: 'discovered', uuid, endpoint, reason: source })
   return peer
 }
 
 /** Starts the regular checks of peers, if they are not running. */
-export function sweepLater(core: Core): void {
-  if (core.sweepAt !== Number.POSITIVE_INFINITY) return
-  const { options, now } = core
-  core.sweepAt = now + Math.ceil(sweepIntervalMs(options) * (1 - jitterOf(options.uuid)))
+export function sweepLater(state: PeerMachineState): void {
+  if (state.sweepAt !== Number.POSITIVE_INFINITY) return
+  const { options, now } = state
+  state.sweepAt = now + Math.ceil(sweepIntervalMs(options) * (1 - jitterOf(options.uuid)))
 }
 
 /** Dials a peer when the dial scheduler says that it is due. */
-export function dial(core: Core, peer: PeerRecord): void {
-  const { connections, dials, refusals, now } = core
-  if (peer.isUp && !closeForRenewal(core, peer)) {
+export function dial(state: PeerMachineState, peer: PeerRecord): void {
+  const { connections, dials, refusals, now } = state
+  if (peer.isUp && !closeForRenewal(state, peer)) {
     dials.remove(peer)
     return
   }
 
   const owner = connections.ownerOf(peer.endpoint)
-  if (inheritConnection(core, peer)) return
-  if (owner !== undefined && !yieldsEndpoint(core, owner, peer)) {
-    if (!peer.isSeed) waitForEndpoint(core, peer, owner)
-    else if (owner.present) forget(core, peer, 'its node is a peer', owner.uuid)
-    else forget(core, peer, 'another node is dialled there')
+  if (inheritConnection(state, peer)) return
+  if (owner !== undefined && !yieldsEndpoint(state, owner, peer)) {
+    if (!peer.isSeed) waitForEndpoint(state, peer, owner)
+    else if (owner.present) forget(state, peer, 'its node is a peer', owner.uuid)
+    else forget(state, peer, 'another node is dialled there')
     return
   }
 
   if (!peer.isSeed && !peer.present) {
     const until = dials.vacantUntil(peer)
     const refusal = refusals.at(peer.endpoint, now)
-    if (refusal !== undefined) markUnreachable(core, peer, refusal.reason)
+    if (refusal !== undefined) markUnreachable(state, peer, refusal.reason)
     const dialAt = Math.max(until, refusal?.until ?? until)
     if (now < dialAt) {
       dials.waitUntil(peer, dialAt)
@@ -96,66 +96,73 @@ export function dial(core: Core, peer: PeerRecord): void {
   const late = dials.begin(peer)
   if (late !== undefined) {
     const reason = 'its inbox did not answer while other peers were waiting'
-    core.connections.closeOutbound(late, reason)
-    handleDialFailure(core, late, { reason })
+    state.connections.closeOutbound(late, reason)
+    handleDialFailure(state, late, { reason })
   }
-  begin(core, peer)
+  begin(state, peer)
 }
 
-function begin(core: Core, peer: PeerRecord): void {
-  const connection = core.connections.dial(peer)
+function begin(state: PeerMachineState, peer: PeerRecord): void {
+  const connection = state.connections.dial(peer)
   const { endpoint, uuid, resumption, mailbox } = peer
   const { kept } = mailbox
-  const jam = core.jams.claimFor(peer, core.now)
+  const jam = state.stalledSessions.claimFor(peer, state.now)
   const continues = kept && { kept, received: resumption.received, ...(jam && { jam }) }
-  core.effects.push({ type: 'dial', connection, endpoint, sequence: undefined, continues })
-  core.trace({ type: 'dial', uuid, endpoint })
+  state.effects.push({ type: 'dial', connection, endpoint, sequence: undefined, continues })
+  state.trace({ type: 'dial', uuid, endpoint })
 }
 
 /** A dial to a peer failed, or the connection broke before the peer entered. */
-export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFailure): void {
+export function handleDialFailure(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  failure: DialFailure,
+): void {
   const { reason } = failure
-  const outcome = outcomeOf(core, peer, failure)
-  core.count('dial-failed')
-  core.trace({ type: 'dial-failed', uuid: peer.uuid, endpoint: peer.endpoint, reason })
+  const outcome = outcomeOf(state, peer, failure)
+  state.count('dial-failed')
+  state.trace({ type: 'dial-failed', uuid: peer.uuid, endpoint: peer.endpoint, reason })
 
   if (peer.present) {
-    if (peer.addressBook.handleOutcome(outcome, core.now, { isPresent: true }))
-      handleAbsence(core, peer, failure)
-    else core.dials.retry(peer)
+    if (peer.addressBook.handleOutcome(outcome, state.now, { isPresent: true }))
+      handleAbsence(state, peer, failure)
+    else state.dials.retry(peer)
     return
   }
   if (peer.isSeed) {
-    forget(core, peer, reason)
+    forget(state, peer, reason)
     return
   }
 
-  markUnreachable(core, peer, reason)
-  core.probes.withdraw(peer)
-  core.change(peer, 'lose-ours')
+  markUnreachable(state, peer, reason)
+  state.probes.withdraw(peer)
+  state.change(peer, 'lose-ours')
 
   // Forget an overdue peer now: it was kept only because this dial could still have succeeded (harmony.md 6.3).
-  const isOverdue = core.now - peer.sinceAt >= core.options.expiredTimeoutMs
-  if (isOverdue || (failure.nobodyListens && isOldGossip(core, peer))) {
-    forget(core, peer, reason)
+  const isOverdue = state.now - peer.sinceAt >= state.options.expiredTimeoutMs
+  if (isOverdue || (failure.nobodyListens && isOldGossip(state, peer))) {
+    forget(state, peer, reason)
     return
   }
 
-  peer.addressBook.handleOutcome(outcome, core.now)
-  core.dials.retry(peer)
+  peer.addressBook.handleOutcome(outcome, state.now)
+  state.dials.retry(peer)
 }
 
 /** Whether a peer is known only from a gossip entry that seems to have expired. Live entries are reported every second (gossip.md 5.3). */
-function isOldGossip({ now }: Core, { source, proven, reportedAt }: PeerRecord): boolean {
+function isOldGossip(
+  { now }: PeerMachineState,
+  { source, proven, reportedAt }: PeerRecord,
+): boolean {
   return source === 'gossip' && !proven && now - reportedAt >= UNREPORTED_MS
 }
 
 function outcomeOf(
-  core: Core,
+  state: PeerMachineState,
   peer: PeerRecord,
   { nobodyListens, isEarly, isForgotten }: DialFailure,
 ): Outcome {
-  if (isForgotten) return mayLackHello(core, peer) ? 'failed' : 'forgotten'
+  if (isForgotten) return mayLackHello(state, peer) ? 'failed' : 'forgotten'
   return nobodyListens || (isEarly && peer.liveness.state !== 'entered') ? 'absent' : 'failed'
 }
 
@@ -164,22 +171,25 @@ function outcomeOf(
  * does not know the session: the peer's next dial resumes it. If that dial does not come in time, the peer has forgotten this node
  * (harmony.md 5.7).
  */
-function mayLackHello({ now, options }: Core, { addressBook, mailbox, link }: PeerRecord): boolean {
+function mayLackHello(
+  { now, options }: PeerMachineState,
+  { addressBook, mailbox, link }: PeerRecord,
+): boolean {
   const isRecent = 'downAt' in link && now - link.downAt < options.expiredTimeoutMs / 2
   return isRecent && addressBook.hasShared && mailbox.kept?.confirmed === 0
 }
 
 /** Handles a present peer that is not at its endpoint. With other evidence that it is gone, its session ends now, not in endIfGone(). */
-function handleAbsence(core: Core, peer: PeerRecord, failure: DialFailure): void {
+function handleAbsence(state: PeerMachineState, peer: PeerRecord, failure: DialFailure): void {
   const { reason, isForgotten, nobodyListens } = failure
-  const cause = core.probes.about(peer)?.cause ?? 'link'
+  const cause = state.probes.about(peer)?.cause ?? 'link'
   const isMissing = peer.addressBook.missingSince !== undefined
   // A handshake that was closed early (no `nobodyListens`) is evidence too, because it gets here only if the peer is already evasive.
   const isExpected = cause === 'goodbye' || cause === 'restart' || !nobodyListens
   if (isMissing && (isForgotten || (isExpected && peer.inbound === undefined))) {
-    core.end(peer, { cause, reason })
-  } else if (!endIfGone(core, peer)) {
-    core.dials.waitUntil(peer, core.now + (isMissing ? MISSING_WAIT_MS : ABSENT_WAIT_MS))
+    state.end(peer, { cause, reason })
+  } else if (!endIfGone(state, peer)) {
+    state.dials.waitUntil(peer, state.now + (isMissing ? MISSING_WAIT_MS : ABSENT_WAIT_MS))
   }
 }
 
@@ -187,17 +197,20 @@ function handleAbsence(core: Core, peer: PeerRecord, failure: DialFailure): void
  * Ends the session with a peer that has been missing for a while without a sign of life. A firewall that resets connections, or a
  * machine that has got the address of the peer, looks like a crash at first (harmony.md 5.7).
  */
-export function endIfGone(core: Core, peer: PeerRecord): boolean {
+export function endIfGone(state: PeerMachineState, peer: PeerRecord): boolean {
   const { missingSince } = peer.addressBook
   if (missingSince === undefined || peer.inbound !== undefined) return false
-  const ms = core.now - Math.max(missingSince, peer.liveness.lastAt)
-  if (ms < MISSING_MS_MAX && !isQuiet(ms, core.options) && !hasSuccessor(core, peer)) return false
-  core.end(peer, { cause: 'link', reason: 'it no longer listens at its endpoint' })
+  const ms = state.now - Math.max(missingSince, peer.liveness.lastAt)
+  if (ms < MISSING_MS_MAX && !isQuiet(ms, state.options) && !hasSuccessor(state, peer)) return false
+  state.end(peer, { cause: 'link', reason: 'it no longer listens at its endpoint' })
   return true
 }
 
 /** Whether a new node has entered from a peer's machine since that peer was lost. If so, no firewall explains the loss. */
-function hasSuccessor({ peers }: Core, { link, liveness, addressBook }: PeerRecord): boolean {
+function hasSuccessor(
+  { peers }: PeerMachineState,
+  { link, liveness, addressBook }: PeerRecord,
+): boolean {
   const lostAt = Math.max('downAt' in link ? link.downAt : NEVER, liveness.lastAt)
   for (const other of peers.values()) {
     const isNew = other.present && other.sinceAt > lostAt
@@ -207,22 +220,25 @@ function hasSuccessor({ peers }: Core, { link, liveness, addressBook }: PeerReco
 }
 
 /** Dials a peer at the endpoint that was reported last. */
-export function redialElsewhere(core: Core, peer: PeerRecord): void {
-  peer.addressBook.handleOutcome('moved', core.now)
+export function redialElsewhere(state: PeerMachineState, peer: PeerRecord): void {
+  peer.addressBook.handleOutcome('moved', state.now)
   peer.backoff.hasTimedOut = false
-  core.dials.retrySoon(peer)
+  state.dials.retrySoon(peer)
 }
 
 /** Ends a dial or connection. The peer is dialled again later. */
-export function abortOutbound(core: Core, peer: PeerRecord, reason: string): void {
-  core.connections.closeOutbound(peer, reason)
-  core.probes.withdraw(peer)
+export function abortOutbound(state: PeerMachineState, peer: PeerRecord, reason: string): void {
+  state.connections.closeOutbound(peer, reason)
+  state.probes.withdraw(peer)
   // The session with a present peer continues without connections.
-  if (!peer.present) core.change(peer, 'lose-ours')
+  if (!peer.present) state.change(peer, 'lose-ours')
 }
 
 /** Whether a dial has had no answer for so long that the peer is probably not there. */
-export function isUnanswered({ now, roundTrips }: Core, { link, backoff }: PeerRecord): boolean {
+export function isUnanswered(
+  { now, roundTrips }: PeerMachineState,
+  { link, backoff }: PeerRecord,
+): boolean {
   const travelMs = DIAL.roundTripCount * roundTrips.longestMs
   return link.state === 'dialling' && now - backoff.dialledAt >= UNANSWERED_MS + travelMs
 }
@@ -233,11 +249,11 @@ export function connectsFromItsEndpoint({ inbound, addressBook, endpoint }: Peer
 }
 
 /** Records why a peer cannot enter. */
-export function markUnreachable(core: Core, peer: PeerRecord, reason: string): void {
+export function markUnreachable(state: PeerMachineState, peer: PeerRecord, reason: string): void {
   if (peer.present || !peer.handleUnreachable(reason)) return
   const { uuid, endpoint } = peer
-  core.trace({ type: 'unreachable', uuid, endpoint, reason })
-  core.strangers.handleUnreachable(peer)
+  state.trace({ type: 'unreachable', uuid, endpoint, reason })
+  state.evictionCandidates.handleUnreachable(peer)
 }
 
 /**
@@ -245,16 +261,16 @@ export function markUnreachable(core: Core, peer: PeerRecord, reason: string): v
  * HELLO without identifying itself. Now this peer sends a HELLO from that endpoint, so the connection leads to it. A second HELLO would
  * make the peer restart its session (harmony.md 2.15).
  */
-export function inheritConnection(core: Core, peer: PeerRecord): boolean {
-  const owner = core.connections.ownerOf(peer.endpoint)
+export function inheritConnection(state: PeerMachineState, peer: PeerRecord): boolean {
+  const owner = state.connections.ownerOf(peer.endpoint)
   if (owner === undefined || !connectsFromItsEndpoint(peer) || !isUnclaimed(owner)) return false
   // That connection is not authenticated with a device key (device.md 4.5).
   if (isDeviceUuid(peer.uuid)) return false
   if (owner.mailbox.waiting.messages + peer.mailbox.waiting.messages > 0) return false
-  core.connections.handOver(owner, peer)
+  state.connections.handOver(owner, peer)
   peer.inheritGreeting(owner)
-  handleDialFailure(core, owner, { reason: 'another peer sent a HELLO from its endpoint' })
-  core.change(peer, 'greet')
+  handleDialFailure(state, owner, { reason: 'another peer sent a HELLO from its endpoint' })
+  state.change(peer, 'greet')
   return true
 }
 
@@ -268,46 +284,46 @@ function isUnclaimed({ contact, link, named, isSeed }: PeerRecord): boolean {
  * the owner has sent no HELLO or does not answer a dial. An unverified owner also yields to a present peer, because it may exist only
  * because of a corrupt beacon (harmony.md 2.10).
  */
-function yieldsEndpoint(core: Core, owner: PeerRecord, peer: PeerRecord): boolean {
-  const isAbsent = owner.inbound === undefined || isUnanswered(core, owner)
+function yieldsEndpoint(state: PeerMachineState, owner: PeerRecord, peer: PeerRecord): boolean {
+  const isAbsent = owner.inbound === undefined || isUnanswered(state, owner)
   const isAtItsPlace =
     connectsFromItsEndpoint(peer) || (peer.present && !owner.proven && !owner.isUp)
   if (!isAtItsPlace || owner.present || !isAbsent) return false
   const reason = 'another peer sent a HELLO from its endpoint'
-  core.connections.closeOutbound(owner, reason)
-  handleDialFailure(core, owner, { reason })
+  state.connections.closeOutbound(owner, reason)
+  handleDialFailure(state, owner, { reason })
   return true
 }
 
 /** A second connection to an inbox would replace the first, so first probe the peer that owns the endpoint (harmony.md 2.10). */
-function waitForEndpoint(core: Core, peer: PeerRecord, owner: PeerRecord): void {
-  core.count('endpoint-taken')
+function waitForEndpoint(state: PeerMachineState, peer: PeerRecord, owner: PeerRecord): void {
+  state.count('endpoint-taken')
   const reason = 'another peer is at its endpoint'
   if (peer.present && owner.isUp && owner.named) {
     // The inbox identified itself as `owner`, so `peer` does not listen at this endpoint.
-    handleDialFailure(core, peer, { reason, nobodyListens: true })
+    handleDialFailure(state, peer, { reason, nobodyListens: true })
     return
   }
-  markUnreachable(core, peer, reason)
-  peer.addressBook.handleOutcome('taken', core.now)
+  markUnreachable(state, peer, reason)
+  peer.addressBook.handleOutcome('taken', state.now)
   // Probe a present owner only if this peer was heard after the owner got the endpoint.
   const isNews =
     peer.inbound !== undefined ||
     peer.liveness.beaconAt >= Math.max(owner.sinceAt, owner.liveness.heardAt)
-  if (isNews || !owner.present) startProbe(core, owner, 'expired')
-  if (core.probes.isProbed(owner)) {
-    core.dials.waitUntil(peer, core.probes.about(owner)?.until ?? core.now)
+  if (isNews || !owner.present) startProbe(state, owner, 'expired')
+  if (state.probes.isProbed(owner)) {
+    state.dials.waitUntil(peer, state.probes.about(owner)?.until ?? state.now)
   } else {
-    core.dials.retry(peer)
+    state.dials.retry(peer)
   }
 }
 
 /** Evicts a peer that never entered to free a slot, because anybody can invent nodes (harmony.md 7.1). */
-function evictStranger(core: Core, source: Source, reporter: string): boolean {
-  const isUnreliable = core.dials.isUnreliable(source)
-  const evicted = core.strangers.chooseEviction({ source, reporter, isUnreliable })
+function evictStranger(state: PeerMachineState, source: Source, reporter: string): boolean {
+  const isUnreliable = state.dials.isUnreliable(source)
+  const evicted = state.evictionCandidates.chooseEviction({ source, reporter, isUnreliable })
   if (evicted === undefined) return false
-  core.count('stranger-evicted')
-  forget(core, evicted, 'it never entered, and a new peer needed its place')
+  state.count('stranger-evicted')
+  forget(state, evicted, 'it never entered, and a new peer needed its place')
   return true
 }

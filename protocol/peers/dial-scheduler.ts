@@ -8,8 +8,8 @@ import { NEVER } from '../base/time.ts'
 import type { AwakeClock } from './awake-clock.ts'
 import {
   type Attempt,
+  CongestionControl,
   FEW_PEERS,
-  Pace,
   type Surroundings,
   TIMED_OUT_MS,
 } from './congestion-control.ts'
@@ -53,11 +53,11 @@ interface Dial {
   readonly reporter: string | undefined
   /** The discovery source that is penalized if this dial gets no answer. */
   readonly source: Source | undefined
-  readonly pace: Pace
+  readonly congestionControl: CongestionControl
 }
 
 /**
- * A queue of peers that share one rate limiter (Pace). The waiting ones are in two heaps, so that a node with a thousand peers does not
+ * A queue of peers that share one rate limiter (CongestionControl). The waiting ones are in two heaps, so that a node with a thousand peers does not
  * search all of them for each dial. A linear search takes a quarter of the time of a simulated cold start of 500 nodes, and more with more
  * nodes.
  */
@@ -68,7 +68,7 @@ interface DialQueue {
   readonly later: Heap<QueuedDial>
   /** Peers that can be dialled now, the one that has waited longest first. */
   readonly ready: Heap<QueuedDial>
-  readonly pace: Pace
+  readonly congestionControl: CongestionControl
 }
 
 /** Peers that share a limit for dials in progress. */
@@ -231,7 +231,7 @@ export class Dials {
   /** Records the start of a dial. @returns the oldest dial's peer if all slots were taken. The caller has to abort that dial. */
   begin(peer: PeerRecord): PeerRecord | undefined {
     const { now } = this.#clock
-    const { dials, pace } = this.#waiting.get(peer)?.queue ?? this.#queueOf(peer)
+    const { dials, congestionControl } = this.#waiting.get(peer)?.queue ?? this.#queueOf(peer)
     this.remove(peer)
     const [oldest] = dials.keys()
     const isFull = dials.size >= this.#dialsMax
@@ -239,9 +239,9 @@ export class Dials {
     const isLocal = isLoopback(reportedBy)
     const reporter = peer.met || isLocal ? undefined : reporterKey
     const source = sourceOf(peer)
-    dials.set(peer, { beganAt: now, isLocal, reporter, source, pace })
+    dials.set(peer, { beganAt: now, isLocal, reporter, source, congestionControl })
     peer.backoff.handleDial(now)
-    if (!isLocal) pace.handleBegin(now)
+    if (!isLocal) congestionControl.handleBegin(now)
     if (reporter) this.#byReporter.set(reporter, (this.#byReporter.get(reporter) ?? 0) + 1)
     if (source !== undefined) {
       this.#penaltyUntil.set(
@@ -256,11 +256,11 @@ export class Dials {
   end(peer: PeerRecord, { isAnswered }: { readonly isAnswered: boolean }): void {
     const { now } = this.#clock
     const { dials } = this.#proven.dials.has(peer) ? this.#proven : this.#unproven
-    const { beganAt, isLocal, source, reporter = '', pace } = dials.get(peer) as Dial
+    const { beganAt, isLocal, source, reporter = '', congestionControl } = dials.get(peer) as Dial
     if (!isLocal && isAnswered) {
       this.#surroundings.roundTrips.add((now - beganAt) / DIAL.roundTripCount, now)
-      pace.handleAnswer(beganAt, now)
-    } else if (!isLocal) pace.handleEnd(beganAt, now)
+      congestionControl.handleAnswer(beganAt, now)
+    } else if (!isLocal) congestionControl.handleEnd(beganAt, now)
     peer.backoff.hasTimedOut = !isLocal && !isAnswered && now - beganAt >= TIMED_OUT_MS
     if (source !== undefined && isAnswered) {
       this.#penaltyUntil.set(source, this.#penaltyUntilOf(source) - UNANSWERED_DIAL_MS)
@@ -276,7 +276,7 @@ export class Dials {
   isHeldBack(peer: PeerRecord): boolean {
     const { dialledAt, failureCount, hasTimedOut } = peer.backoff
     const isUntried = hasTimedOut || (dialledAt === -NEVER && failureCount === 0)
-    const answeredAt = this.#waiting.get(peer)?.queue.pace.answeredAt ?? -NEVER
+    const answeredAt = this.#waiting.get(peer)?.queue.congestionControl.answeredAt ?? -NEVER
     return isUntried && this.#clock.now < answeredAt + SLOW_MS
   }
 
@@ -295,9 +295,9 @@ export class Dials {
 
   clear(): void {
     for (const peer of this.#waiting.keys()) this.remove(peer)
-    for (const { dials, pace } of this.#queues) {
+    for (const { dials, congestionControl } of this.#queues) {
       dials.clear()
-      pace.clear()
+      congestionControl.clear()
     }
     this.#byReporter.clear()
     this.#vacant.clear()
@@ -334,9 +334,9 @@ export class Dials {
     return Math.max(at, this.#slotAt(queue))
   }
 
-  /** When another dial can begin: as the queue's Pace allows if a slot is free, otherwise when the oldest dial may be aborted. */
-  #slotAt({ dials, pace }: DialQueue): number {
-    if (dials.size < this.#dialsMax) return pace.nextAt
+  /** When another dial can begin: as the queue's CongestionControl allows if a slot is free, otherwise when the oldest dial may be aborted. */
+  #slotAt({ dials, congestionControl }: DialQueue): number {
+    if (dials.size < this.#dialsMax) return congestionControl.nextAt
     const [oldest] = dials.values()
     return (oldest as Dial).beganAt + PATIENCE_MS
   }
@@ -422,7 +422,7 @@ function createPool(kind: Attempt['kind'], surroundings: Surroundings): DialPool
     dials,
     later: new Heap(isSooner),
     ready: new Heap(isFirst),
-    pace: new Pace({ ...DIAL, kind }, surroundings),
+    congestionControl: new CongestionControl({ ...DIAL, kind }, surroundings),
   })
   return { dials, usual: queueOf(kind), retries: queueOf('retry') }
 }

@@ -29,7 +29,7 @@ interface GroupSearch {
 }
 
 /** The progress of one node's discovery. */
-export class Search {
+export class DiscoveryProgress {
   /** The discovery mechanisms in use, such as `beacon:5670`. */
   ways: readonly string[] = []
   /** When these mechanisms will have had time to find all nodes. */

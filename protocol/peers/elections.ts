@@ -24,7 +24,7 @@ export function answerTo(message: ElectionMessage): ElectionMessage {
 }
 
 /** The leaders of our groups, at most one for each group. */
-export class Leaders {
+export class ElectedLeaders {
   readonly #leaders = new Map<string, Uuid>()
 
   /** The leader of a group. */

@@ -44,7 +44,7 @@ import {
   write,
 } from './outgoing-messages.ts'
 import { discardMessages, forget } from './peer-cleanup.ts'
-import { Core } from './peer-machine-state.ts'
+import { PeerMachineState } from './peer-machine-state.ts'
 import {
   diagnose,
   type Peer,
@@ -83,10 +83,10 @@ export interface RunningSync {
  * what is left in the mailboxes, close all connections, and call finish().
  */
 export class Harmony {
-  readonly #core: Core
+  readonly #state: PeerMachineState
 
   constructor(options: HarmonyOptions) {
-    this.#core = new Core(options)
+    this.#state = new PeerMachineState(options)
   }
 
   /**
@@ -94,11 +94,11 @@ export class Harmony {
    * @param homes all endpoints of the node, if it has several.
    * @param headers replaces those of the options.
    */
-  start(endpoint: string, homes: readonly OwnEndpoint[] = [], headers = this.#core.headers): void {
-    const core = this.#core
-    core.headers = headers
-    core.connections.finish()
-    core.handleEndpoints(endpoint, homes)
+  start(endpoint: string, homes: readonly OwnEndpoint[] = [], headers = this.#state.headers): void {
+    const state = this.#state
+    state.headers = headers
+    state.connections.finish()
+    state.handleEndpoints(endpoint, homes)
   }
 
   /**
@@ -106,32 +106,32 @@ export class Harmony {
    * (harmony.md 2.11). Other peers learn the new endpoint from our beacons.
    */
   move(endpoint: string, homes: readonly OwnEndpoint[], now: number): void {
-    const core = this.#core
-    const greeted = [...core.peers.values()].filter(({ contact }) => contact === 'greeted')
-    const before = greeted.map((peer) => advertisedEndpoint(core, peer))
+    const state = this.#state
+    const greeted = [...state.peers.values()].filter(({ contact }) => contact === 'greeted')
+    const before = greeted.map((peer) => advertisedEndpoint(state, peer))
     this.#begin(now)
-    core.handleEndpoints(endpoint, homes)
+    state.handleEndpoints(endpoint, homes)
     for (const [index, peer] of greeted.entries()) {
-      if (advertisedEndpoint(core, peer) === before[index]) continue
-      abortOutbound(core, peer, 'it knows only an old endpoint of this node')
-      peer.mailbox.forsake()
-      core.dials.retrySoon(peer)
+      if (advertisedEndpoint(state, peer) === before[index]) continue
+      abortOutbound(state, peer, 'it knows only an old endpoint of this node')
+      peer.mailbox.endSession()
+      state.dials.retrySoon(peer)
     }
     this.#finish()
   }
 
   /** The node has slept. Asks all connected peers whether they are there, and dials the others (harmony.md 4.10). */
   handleWake(now: number): void {
-    const core = this.#begin(now)
-    core.probes.renew(core.now)
-    for (const peer of core.peers.values()) {
-      if (peer.isUp && !peer.answers) ping(core, peer)
-      else if (peer.isUp) measure(core, peer)
+    const state = this.#begin(now)
+    state.probes.renew(state.now)
+    for (const peer of state.peers.values()) {
+      if (peer.isUp && !peer.answers) ping(state, peer)
+      else if (peer.isUp) measure(state, peer)
       else if (peer.link.state === 'dialling') {
-        abortOutbound(core, peer, 'this node slept, and a new dial is faster than the old one')
-        core.dials.retrySoon(peer)
+        abortOutbound(state, peer, 'this node slept, and a new dial is faster than the old one')
+        state.dials.retrySoon(peer)
       } else {
-        core.dials.hurry(peer)
+        state.dials.hurry(peer)
       }
     }
     this.#finish()
@@ -142,12 +142,12 @@ export class Harmony {
    * our GOODBYE, so this asks them whether they have read everything (harmony.md 6.6).
    */
   askForeign(): void {
-    for (const peer of this.#core.peers.values()) if (isForeign(peer)) askRead(this.#core, peer)
+    for (const peer of this.#state.peers.values()) if (isForeign(peer)) askRead(this.#state, peer)
   }
 
   /** @returns a function that says whether Lyre peers have all messages so far (harmony.md 6.7). */
   watchDelivery(): () => boolean {
-    const watches = [...this.#core.peers.values()]
+    const watches = [...this.#state.peers.values()]
       .filter((peer) => peer.resumable)
       .map((peer) => ({ peer, isDelivered: peer.mailbox.watchDelivery() }))
     return () => watches.every(({ peer, isDelivered }) => !peer.present || isDelivered())
@@ -155,7 +155,7 @@ export class Harmony {
 
   /** Whether stop() has to wait: an answer to askForeign() is outstanding, or messages are queued for a disconnected Lyre node. */
   get awaited(): boolean {
-    for (const peer of this.#core.peers.values()) {
+    for (const peer of this.#state.peers.values()) {
       if (isForeign(peer) ? peer.mailbox.asked : isInterrupted(peer)) return true
     }
     return false
@@ -166,37 +166,37 @@ export class Harmony {
    * all connections, and calls finish().
    */
   stop(): void {
-    const core = this.#core
-    core.endpoint = undefined
+    const state = this.#state
+    state.endpoint = undefined
 
     // Stop reading first: an answer to a PING would say that messages were read, but the application no longer gets them
     // (harmony.md 6.5).
-    for (const { inbound: connection } of core.peers.values()) {
-      if (connection !== undefined) core.effects.push({ type: 'hold', connection })
+    for (const { inbound: connection } of state.peers.values()) {
+      if (connection !== undefined) state.effects.push({ type: 'hold', connection })
     }
-    for (const connection of core.pendingConnections.connections)
-      core.effects.push({ type: 'hold', connection })
+    for (const connection of state.pendingConnections.connections)
+      state.effects.push({ type: 'hold', connection })
 
-    core.connections.stop()
-    for (const peer of core.peers.values()) {
-      core.greeted.handleForgotten(peer)
+    state.connections.stop()
+    for (const peer of state.peers.values()) {
+      state.greeted.handleForgotten(peer)
       if (peer.isUp) {
         // Peers that have not sent a HELLO get none of the waiting messages.
         if (!peer.present) peer.mailbox.clear()
         peer.mailbox.push({ type: 'goodbye', bytes: 0, holders: 0 })
-        write(core, peer)
+        write(state, peer)
       } else {
-        discardMessages(core, peer)
+        discardMessages(state, peer)
       }
-      if (core.change(peer, 'end')) leave(core, peer, 'stop')
+      if (state.change(peer, 'end')) leave(state, peer, 'stop')
     }
 
-    core.clear()
+    state.clear()
   }
 
   /** All connections were closed after stop(). Counts the messages that were not sent as lost. */
   finish(): void {
-    for (const peer of this.#core.connections.finish()) discardMessages(this.#core, peer)
+    for (const peer of this.#state.connections.finish()) discardMessages(this.#state, peer)
   }
 
   // Inputs.
@@ -206,9 +206,9 @@ export class Harmony {
     node: { readonly uuid: Uuid; readonly endpoint: string; readonly source: Source },
     now: number,
   ): void {
-    const core = this.#begin(now)
-    if (core.endpoint === undefined || node.uuid === core.options.uuid) return
-    handleReport(core, node)
+    const state = this.#begin(now)
+    if (state.endpoint === undefined || node.uuid === state.options.uuid) return
+    handleReport(state, node)
     this.#finish()
   }
 
@@ -220,31 +220,31 @@ export class Harmony {
     { ways, ms }: { readonly ways: readonly string[]; readonly ms: number },
     now: number,
   ): void {
-    const core = this.#begin(now)
-    core.search.ways = ways
-    core.search.endAt = core.now + ms
+    const state = this.#begin(now)
+    state.discoveryProgress.ways = ways
+    state.discoveryProgress.endAt = state.now + ms
   }
 
   /** Dials a seed, of which only the endpoint is known. The effect `seed` reports the result. */
   handleSeed(endpoint: string, now: number): void {
-    const core = this.#begin(now)
-    if (core.endpoint === undefined || core.peers.has(endpoint)) return
-    core.search.handleSeed(endpoint)
-    const isOurs = [core.endpoint, ...core.ownEndpoints.map((own) => own.endpoint)].includes(
+    const state = this.#begin(now)
+    if (state.endpoint === undefined || state.peers.has(endpoint)) return
+    state.discoveryProgress.handleSeed(endpoint)
+    const isOurs = [state.endpoint, ...state.ownEndpoints.map((own) => own.endpoint)].includes(
       endpoint,
     )
-    if (!isOurs) handleReport(core, { uuid: endpoint, endpoint, source: 'seed' })
-    if (!core.peers.has(endpoint)) {
-      const uuid = isOurs ? core.options.uuid : undefined
+    if (!isOurs) handleReport(state, { uuid: endpoint, endpoint, source: 'seed' })
+    if (!state.peers.has(endpoint)) {
+      const uuid = isOurs ? state.options.uuid : undefined
       const reason = isOurs ? '' : 'we know too many peers'
-      core.effects.push({ type: 'seed', endpoint, uuid, greeted: false, reason })
+      state.effects.push({ type: 'seed', endpoint, uuid, greeted: false, reason })
     }
     this.#finish()
   }
 
   /** A present peer's endpoint or, if we share its connection and that comes from another host, the remote address of that connection. */
   placeOf(uuid: Uuid): string | undefined {
-    const peer = this.#core.peers.get(uuid)
+    const peer = this.#state.peers.get(uuid)
     if (!peer?.present) return undefined
     const { link, endpoint, addressBook } = peer
     const isAway = link.state === 'shared' && !addressBook.isOnReporterHost(endpoint)
@@ -256,7 +256,7 @@ export class Harmony {
    * although it was dialled (beacon.md 3). `untried`: it is unknown, or waits for its dial.
    */
   reachability(uuid: Uuid): 'connected' | 'unreached' | 'untried' {
-    const peer = this.#core.peers.get(uuid)
+    const peer = this.#state.peers.get(uuid)
     if (peer === undefined) return 'untried'
     if (peer.isUp || peer.inbound !== undefined) return 'connected'
     return peer.link.state === 'dialling' || peer.backoff.failureCount > 0 ? 'unreached' : 'untried'
@@ -264,12 +264,12 @@ export class Harmony {
 
   /** A beacon says that a node stops. Anybody can send one, so it is only a hint (harmony.md 5.3). */
   handleGoodbyeHint(uuid: Uuid, now: number): void {
-    const core = this.#begin(now)
-    const peer = core.peers.get(uuid)
+    const state = this.#begin(now)
+    const peer = state.peers.get(uuid)
     if (peer === undefined) return
     // Keep a peer that has waiting messages, because the datagram may be forged.
-    if (peer.present) startProbe(core, peer, 'goodbye')
-    else if (!peer.heard && peer.mailbox.waiting.messages === 0) forget(core, peer, 'said goodbye')
+    if (peer.present) startProbe(state, peer, 'goodbye')
+    else if (!peer.heard && peer.mailbox.waiting.messages === 0) forget(state, peer, 'said goodbye')
     this.#finish()
   }
 
@@ -281,28 +281,29 @@ export class Harmony {
 
   /** Something happened to a connection. */
   handleLink(connection: ConnectionId, change: LinkChange, now: number): void {
-    const core = this.#begin(now)
-    if (core.endpoint === undefined) {
+    const state = this.#begin(now)
+    if (state.endpoint === undefined) {
       if (change.type === 'up' && isAccepted(connection))
-        core.connections.close(connection, 'we stop')
+        state.connections.close(connection, 'we stop')
       return
     }
-    const peer = core.connections.peerAt(connection)
+    const peer = state.connections.peerAt(connection)
     if (peer !== undefined) this.#handlePeerLink(peer, connection, change)
-    else if (change.type === 'up' && isAccepted(connection)) handleInbound(core, connection, change)
+    else if (change.type === 'up' && isAccepted(connection))
+      handleInbound(state, connection, change)
     else if (change.type !== 'up' && change.type !== 'measured')
       this.#handlePendingLoss(connection, change)
     this.#finish()
   }
 
   #handlePeerLink(peer: PeerRecord, connection: ConnectionId, change: LinkChange): void {
-    const core = this.#core
+    const state = this.#state
     if (change.type === 'up') {
-      if (peer.link.state === 'dialling') handleReached(core, peer, peer.link.connection, change)
+      if (peer.link.state === 'dialling') handleReached(state, peer, peer.link.connection, change)
     } else if (change.type === 'measured') {
       if (connection === peer.outbound) this.#handleMeasured(peer, change)
     } else {
-      handleLoss(core, peer, connection, change)
+      handleLoss(state, peer, connection, change)
     }
   }
 
@@ -310,15 +311,15 @@ export class Harmony {
     connection: ConnectionId,
     change: LinkChange & { readonly type: 'lost' | 'refused' },
   ): void {
-    const core = this.#core
-    const pending = core.pendingConnections.at(connection)
+    const state = this.#state
+    const pending = state.pendingConnections.at(connection)
     if (pending !== undefined) {
-      core.count(`arrival-${change.type}`)
-      core.trace({ type: 'arrival-ended', uuid: pending.uuid, reason: change.reason })
-      core.pendingConnections.interrupt(pending, core.now + core.options.expiredTimeoutMs)
-      core.probes.dismiss(pending)
+      state.count(`arrival-${change.type}`)
+      state.trace({ type: 'arrival-ended', uuid: pending.uuid, reason: change.reason })
+      state.pendingConnections.interrupt(pending, state.now + state.options.expiredTimeoutMs)
+      state.probes.dismiss(pending)
     } else if (change.type === 'refused') {
-      core.trace({ type: 'refused', reason: change.reason })
+      state.trace({ type: 'refused', reason: change.reason })
     }
   }
 
@@ -327,43 +328,43 @@ export class Harmony {
     peer: PeerRecord,
     { roundTripMs: measuredMs, mark }: LinkChange & { readonly type: 'measured' },
   ): void {
-    const core = this.#core
-    const roundTripMs = Math.min(measuredMs, core.clock.awakeMs)
-    peer.liveness.handleAnswer(roundTripMs, core.now)
-    core.confirmations.handleAnswer(peer, mark)
-    core.roundTrips.add(roundTripMs, core.now)
-    core.suspects.handleAnswer(peer, roundTripMs >= sweepIntervalMs(core.options), core.now)
-    if (!peer.mailbox.settled) core.confirmations.add(peer, core.now)
-    if (peer.resumable || core.probes.about(peer)?.cause === 'link') handleAnswer(core, peer)
+    const state = this.#state
+    const roundTripMs = Math.min(measuredMs, state.clock.awakeMs)
+    peer.liveness.handleAnswer(roundTripMs, state.now)
+    state.confirmations.handleAnswer(peer, mark)
+    state.roundTrips.add(roundTripMs, state.now)
+    state.quietPeers.handleAnswer(peer, roundTripMs >= sweepIntervalMs(state.options), state.now)
+    if (!peer.mailbox.settled) state.confirmations.add(peer, state.now)
+    if (peer.resumable || state.probes.about(peer)?.cause === 'link') handleAnswer(state, peer)
   }
 
   /** Data arrived over a connection, perhaps only a part of a message. It is a sign of life. */
   handleActivity(connection: ConnectionId, now: number): void {
-    const core = this.#begin(now)
-    const peer = core.connections.peerAt(connection)
+    const state = this.#begin(now)
+    const peer = state.connections.peerAt(connection)
     if (peer === undefined) return
-    if (connection === peer.link.connection) core.confirmations.handleProgress(peer, core.now)
-    if (connection === peer.inbound || peer.detectsDeadLinks) peer.liveness.handleData(core.now)
+    if (connection === peer.link.connection) state.confirmations.handleProgress(peer, state.now)
+    if (connection === peer.inbound || peer.detectsDeadLinks) peer.liveness.handleData(state.now)
   }
 
   /** A request for our roll (the list of nodes that we recently heard) arrived over a connection, or the roll of a peer. */
   handleRoll(connection: ConnectionId, command: RollCall | Roll, now: number): void {
-    const core = this.#begin(now)
-    const peer = core.connections.peerAt(connection)
-    if (peer === undefined || core.endpoint === undefined) return
-    handleRollCommand(core, peer, connection, command)
+    const state = this.#begin(now)
+    const peer = state.connections.peerAt(connection)
+    if (peer === undefined || state.endpoint === undefined) return
+    handleRollCommand(state, peer, connection, command)
   }
 
   /** A whole message arrived over a connection. */
   handleMessage(connection: ConnectionId, message: ZreMessage, now: number): void {
-    const core = this.#begin(now)
-    const peer = core.connections.peerAt(connection)
+    const state = this.#begin(now)
+    const peer = state.connections.peerAt(connection)
     if (peer === undefined) {
-      const pending = core.pendingConnections.at(connection)
-      if (pending !== undefined) handlePendingMessage(core, pending, message)
+      const pending = state.pendingConnections.at(connection)
+      if (pending !== undefined) handlePendingMessage(state, pending, message)
     } else if (
       connection === peer.inbound ||
-      receiveOverOutbound(core, peer, connection, message)
+      receiveOverOutbound(state, peer, connection, message)
     ) {
       this.#handlePeer(peer, connection, message)
     }
@@ -371,72 +372,72 @@ export class Harmony {
   }
 
   #handlePeer(peer: PeerRecord, connection: ConnectionId, message: ZreMessage): void {
-    const core = this.#core
-    peer.liveness.handleMessage(core.now)
+    const state = this.#state
+    peer.liveness.handleMessage(state.now)
     if (!peer.resumption.handleMessage()) return
     if (message.type === 'hello') {
-      handleRestart(core, peer, connection, message)
+      handleRestart(state, peer, connection, message)
     } else if (!peer.followSequence(message)) {
-      core.count('wrong-sequence')
+      state.count('wrong-sequence')
       const reason = `sequence ${message.sequence} came after ${peer.wantSequence}`
-      core.end(peer, { cause: 'sequence', reason })
+      state.end(peer, { cause: 'sequence', reason })
     } else if (!peer.present) {
-      core.count('message-while-held')
+      state.count('message-while-held')
     } else if (message.type === 'ping-ok') {
       peer.mailbox.confirmPing()
-      handleAnswer(core, peer)
+      handleAnswer(state, peer)
     } else {
-      handleCommand(core, peer, message)
+      handleCommand(state, peer, message)
     }
   }
 
   /** A connection can take no more data now, or everything was written. */
   handleWritten(connection: ConnectionId, now: number): void {
-    const core = this.#begin(now)
-    const peer = core.connections.peerAt(connection)
-    if (peer === undefined || core.endpoint === undefined) return
+    const state = this.#begin(now)
+    const peer = state.connections.peerAt(connection)
+    if (peer === undefined || state.endpoint === undefined) return
     if (connection !== peer.outbound || peer.mailbox.settled) return
-    core.confirmations.add(peer, core.now)
+    state.confirmations.add(peer, state.now)
   }
 
   /** Does everything that is due. Calling it too early is harmless. */
   handleTimeout(now: number): void {
-    const core = this.#begin(now)
-    if (core.now < core.wakeAt) return
-    if (core.now >= core.sweepAt) sweep(core)
-    for (const peer of core.probes.due(core.now)) handleNoAnswer(core, peer)
+    const state = this.#begin(now)
+    if (state.now < state.wakeAt) return
+    if (state.now >= state.sweepAt) sweep(state)
+    for (const peer of state.probes.due(state.now)) handleNoAnswer(state, peer)
     this.#finish()
     // One at a time, because each dial can unblock a peer that is ahead in the queue.
-    for (let peer = core.dials.due(); peer; peer = core.dials.due()) {
-      dial(core, peer)
+    for (let peer = state.dials.due(); peer; peer = state.dials.due()) {
+      dial(state, peer)
       this.#finish()
     }
-    pingSuspects(core)
-    for (const peer of core.confirmations.take(core.now)) {
-      if (peer.answers) measure(core, peer)
-      else askRead(core, peer)
+    pingSuspects(state)
+    for (const peer of state.confirmations.take(state.now)) {
+      if (peer.answers) measure(state, peer)
+      else askRead(state, peer)
     }
   }
 
-  #begin(now: number): Core {
-    const core = this.#core
-    if (core.clock.advance(now, core.sweepAt)) core.probes.renew(core.now)
-    return core
+  #begin(now: number): PeerMachineState {
+    const state = this.#state
+    if (state.clock.advance(now, state.sweepAt)) state.probes.renew(state.now)
+    return state
   }
 
   /** Applies an input's deferred decisions in order: ends sessions, accepts the connections that waited for that, and lets peers enter. */
   #finish(): void {
-    const core = this.#core
-    while (core.endings.size + core.entering.size > 0) {
-      for (const [peer, ending] of core.endings) {
-        core.endings.delete(peer)
-        const newcomer = end(core, peer, ending)
-        if (newcomer?.hello !== undefined) accept(core, newcomer, newcomer.hello)
+    const state = this.#state
+    while (state.endings.size + state.entering.size > 0) {
+      for (const [peer, ending] of state.endings) {
+        state.endings.delete(peer)
+        const newcomer = end(state, peer, ending)
+        if (newcomer?.hello !== undefined) accept(state, newcomer, newcomer.hello)
       }
-      for (const peer of core.entering) {
-        if (core.endings.size > 0) break
-        core.entering.delete(peer)
-        enter(core, peer)
+      for (const peer of state.entering) {
+        if (state.endings.size > 0) break
+        state.entering.delete(peer)
+        enter(state, peer)
       }
     }
   }
@@ -445,42 +446,42 @@ export class Harmony {
 
   /** @returns false if the node is in the group already. `group` has at most 255 bytes of UTF-8. */
   join(group: string, now: number): boolean {
-    const core = this.#begin(now)
-    if (!core.groups.join(group)) return false
-    sendGroupChange(core, 'join', group)
+    const state = this.#begin(now)
+    if (!state.groups.join(group)) return false
+    sendGroupChange(state, 'join', group)
     this.#finish()
     return true
   }
 
   /** @returns false if the node is not in the group. */
   leave(group: string, now: number): boolean {
-    const core = this.#begin(now)
-    if (!core.groups.leave(group)) return false
-    sendGroupChange(core, 'leave', group)
+    const state = this.#begin(now)
+    if (!state.groups.leave(group)) return false
+    sendGroupChange(state, 'leave', group)
     this.#finish()
     return true
   }
 
   /** @returns how many peers get the message: 1, or 0 if there is no such peer or its queue is full. */
   whisper(uuid: Uuid, content: Frames, now: number, signal?: Withdrawal): number {
-    const core = this.#begin(now)
-    const count = whisper(core, core.peers.get(uuid), content, signal)
-    if (core.endings.size > 0) this.#finish()
+    const state = this.#begin(now)
+    const count = whisper(state, state.peers.get(uuid), content, signal)
+    if (state.endings.size > 0) this.#finish()
     return count
   }
 
   /** @returns how many peers get the message. The node need not be in the group. */
   shout(group: string, content: Frames, now: number): number {
     const count = shout(this.#begin(now), group, content)
-    if (this.#core.endings.size > 0) this.#finish()
+    if (this.#state.endings.size > 0) this.#finish()
     return count
   }
 
   /** Starts a Sync, which waits until this node has met all nodes and they have answered its messages (members.md). */
   sync(options: SyncOptions, now: number): RunningSync {
-    const core = this.#begin(now)
-    const sync = new Sync(core, options, now)
-    core.syncs.add(sync)
+    const state = this.#begin(now)
+    const sync = new Sync(state, options, now)
+    state.syncs.add(sync)
     return {
       step: (contacts, at) => {
         this.#begin(at)
@@ -488,7 +489,7 @@ export class Harmony {
         this.#finish()
         return state
       },
-      close: () => void core.syncs.delete(sync),
+      close: () => void state.syncs.delete(sync),
     }
   }
 
@@ -496,49 +497,49 @@ export class Harmony {
 
   /** Whether discovery has not had the time to hear all nodes. */
   isSearching(now: number): boolean {
-    const { clock, sweepAt, search } = this.#core
-    return clock.peek(now, sweepAt) < search.endAt
+    const { clock, sweepAt, discoveryProgress } = this.#state
+    return clock.peek(now, sweepAt) < discoveryProgress.endAt
   }
 
   /** Whether a discovered node has not entered yet. */
   get isMeeting(): boolean {
-    return [...this.#core.peers.values()].some(isEntering)
+    return [...this.#state.peers.values()].some(isEntering)
   }
 
   /** Whether this node is in a group. */
   isIn(group: string): boolean {
-    return this.#core.groups.own.has(group)
+    return this.#state.groups.own.has(group)
   }
 
   /** How many groups this node is in. */
   get ownGroupCount(): number {
-    return this.#core.groups.own.size
+    return this.#state.groups.own.size
   }
 
   /** The groups of this node, in the order in which it joined them. */
   ownGroups(): string[] {
-    return [...this.#core.groups.own]
+    return [...this.#state.groups.own]
   }
 
   /** The leader of a group that this node is in; undefined if none was elected (elections.md 2.5). */
   leader(group: string): Peer | undefined {
-    const uuid = this.#core.groups.leader(group)
+    const uuid = this.#state.groups.leader(group)
     return uuid === undefined ? undefined : this.peer(uuid)
   }
 
   /** The groups that peers are in. */
   peerGroups(): string[] {
-    return this.#core.groups.names
+    return this.#state.groups.names
   }
 
   /** Counts something that the node ignored. */
   count(reason: string): void {
-    this.#core.count(reason)
+    this.#state.count(reason)
   }
 
   /** A peer that has entered. */
   peer(uuid: Uuid): Peer | undefined {
-    const peer = this.#core.peers.get(uuid)
+    const peer = this.#state.peers.get(uuid)
     return peer?.present ? peer.view() : undefined
   }
 
@@ -547,7 +548,7 @@ export class Harmony {
    * there, and the address from which it connected to us (log.md 5.7).
    */
   addresses(uuid: Uuid): string[] {
-    const peer = this.#core.peers.get(uuid)
+    const peer = this.#state.peers.get(uuid)
     if (!peer?.present) return []
     const { host } = parseEndpoint(peer.endpoint) as { readonly host: string }
     const reached = peer.named && isAddress(host) ? [host] : []
@@ -556,10 +557,10 @@ export class Harmony {
 
   /** How long a peer has been silent; Infinity if it has not entered. */
   quietMs(uuid: Uuid, now: number): number {
-    const core = this.#begin(now)
-    const peer = core.peers.get(uuid)
+    const state = this.#begin(now)
+    const peer = state.peers.get(uuid)
     return peer?.present
-      ? peer.liveness.silenceMs(core.options, core.now)
+      ? peer.liveness.silenceMs(state.options, state.now)
       : Number.POSITIVE_INFINITY
   }
 
@@ -572,14 +573,14 @@ export class Harmony {
 
   /** How many peers there are in a group, or in total. */
   peerCount(group?: string): number {
-    const { groups, presentCount } = this.#core
+    const { groups, presentCount } = this.#state
     return group === undefined ? presentCount : (groups.members(group)?.size ?? 0)
   }
 
   /** How many peers are evasive or silent. */
   quietCount(): number {
     let count = 0
-    for (const { present, liveness } of this.#core.peers.values()) {
+    for (const { present, liveness } of this.#state.peers.values()) {
       if (present && liveness.state !== 'entered') count++
     }
     return count
@@ -587,7 +588,7 @@ export class Harmony {
 
   /** The peers that are not evasive, and entered at least this long ago. */
   settledPeers(ms: number, now: number): Uuid[] {
-    const { peers, clock, sweepAt } = this.#core
+    const { peers, clock, sweepAt } = this.#state
     const at = clock.peek(now, sweepAt) - ms
     return [...peers.values()]
       .filter(
@@ -599,22 +600,22 @@ export class Harmony {
 
   /** The device key that a peer has proved, whether or not it is listed. */
   claimOf(uuid: Uuid): Claim | undefined {
-    return this.#core.peers.get(uuid)?.claim
+    return this.#state.peers.get(uuid)?.claim
   }
 
   /** Whether a peer answers status requests. */
   tellsStatus(uuid: Uuid): boolean {
-    return this.#core.peers.get(uuid)?.resumption.tellsStatus === true
+    return this.#state.peers.get(uuid)?.resumption.tellsStatus === true
   }
 
   /** The stalled sessions, whose messages do not get through (harmony.md 5.18). */
   jams(): Jam[] {
-    return this.#core.jams.list(this.#core.now)
+    return this.#state.stalledSessions.list(this.#state.now)
   }
 
   /** All messages so far, by outcome. */
   messages(): MessageCounts {
-    return this.#core.outbox.counts()
+    return this.#state.mailboxLimiter.counts()
   }
 
   /**
@@ -622,7 +623,7 @@ export class Harmony {
    * The last two checks skip evasive and silent peers, because one such peer would block sending to all others.
    */
   congested(uuid: Uuid | undefined, group: string | undefined): boolean {
-    const { peers } = this.#core
+    const { peers } = this.#state
     if (uuid !== undefined) return isCongested(peers.get(uuid))
     for (const peer of this.#members(group)) {
       if (peer.liveness.state === 'entered' && isCongested(peer)) return true
@@ -631,7 +632,7 @@ export class Harmony {
   }
 
   #members(group: string | undefined): Iterable<PeerRecord> {
-    const { groups, peers } = this.#core
+    const { groups, peers } = this.#state
     return group === undefined ? peers.values() : (groups.members(group) ?? [])
   }
 
@@ -644,7 +645,7 @@ export class Harmony {
     readonly messages: MessageCounts
     readonly counters: Readonly<Record<string, number>>
   } {
-    const { peers, connections, dials, pendingConnections, counters, clock, sweepAt } = this.#core
+    const { peers, connections, dials, pendingConnections, counters, clock, sweepAt } = this.#state
     const at = clock.peek(now, sweepAt)
     return {
       peers: [...peers.values()].filter((peer) => !peer.isSeed).map((peer) => diagnose(peer, at)),
@@ -658,7 +659,7 @@ export class Harmony {
 
   /** The uuid of the node at the other end of a connection, if known. */
   uuidAt(connection: ConnectionId): Uuid | undefined {
-    const { connections, pendingConnections } = this.#core
+    const { connections, pendingConnections } = this.#state
     return (connections.peerAt(connection) ?? pendingConnections.at(connection))?.uuid
   }
 
@@ -666,19 +667,19 @@ export class Harmony {
   readTo(
     connection: ConnectionId,
   ): { readonly connection: ConnectionId; readonly sequence: number } | undefined {
-    const peer = this.#core.connections.peerAt(connection)
+    const peer = this.#state.connections.peerAt(connection)
     if (peer?.outbound === undefined) return undefined
     return { connection: peer.outbound, sequence: peer.mailbox.readSequence }
   }
 
   /** The token that a node needs to resume its session, and how many of its messages arrived here. */
   contactWith(uuid: Uuid): KnownContact | undefined {
-    const { peers, pendingConnections, jams, now } = this.#core
+    const { peers, pendingConnections, stalledSessions, now } = this.#state
     const peer = peers.get(uuid)
     // A peer that never dialled us has no token of its own, so use the token of the connection that we dialled.
     const token = peer?.resumption.token ?? (peer?.heard ? peer.mailbox.kept?.token : undefined)
     if (peer !== undefined && token !== undefined) {
-      const jam = jams.claimFor(peer, now)
+      const jam = stalledSessions.claimFor(peer, now)
       return { token, received: peer.resumption.received, ...(jam && { jam }) }
     }
     const unheard = pendingConnections.tokenOf(uuid)
@@ -689,23 +690,23 @@ export class Harmony {
 
   /** Whether pollEffect() has nothing to return. */
   get idle(): boolean {
-    return this.#core.effects.length === 0
+    return this.#state.effects.length === 0
   }
 
   /** The next effect; undefined if there is none. */
   pollEffect(): Effect | undefined {
-    return this.#core.effects.shift()
+    return this.#state.effects.shift()
   }
 
   /** The mailbox to write to a connection. Undefined if nothing may be written. */
   mailbox(connection: ConnectionId): Mailbox | undefined {
-    const peer = this.#core.connections.peerAt(connection)
+    const peer = this.#state.connections.peerAt(connection)
     return connection === peer?.outbound ? peer.mailbox : undefined
   }
 
   /** When to call handleTimeout(); Infinity if nothing waits. */
   pollTimeout(): number {
-    return this.#core.clock.toCaller(this.#core.wakeAt)
+    return this.#state.clock.toCaller(this.#state.wakeAt)
   }
 }
 

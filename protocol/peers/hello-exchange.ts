@@ -6,39 +6,42 @@ import type { Hello } from '../zre/zre.ts'
 import { identifyPeer } from './device-identity.ts'
 import { handshakeMs } from './liveness.ts'
 import { measure, write } from './outgoing-messages.ts'
-import type { Core } from './peer-machine-state.ts'
+import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { expectAnswer } from './probe-rules.ts'
 
 /** Sends our HELLO, always as the first message (harmony.md 2.1). */
-export function greet(core: Core, peer: PeerRecord): void {
-  peer.handleGreeted(core.now)
+export function greet(state: PeerMachineState, peer: PeerRecord): void {
+  peer.handleGreeted(state.now)
   peer.mailbox.begin({
     type: 'hello',
-    endpoint: advertisedEndpoint(core, peer),
-    groups: [...core.groups.own],
-    status: core.groups.ownStatus,
-    name: core.options.name,
-    headers: core.headers,
+    endpoint: advertisedEndpoint(state, peer),
+    groups: [...state.groups.own],
+    status: state.groups.ownStatus,
+    name: state.options.name,
+    headers: state.headers,
   })
-  write(core, peer)
-  if (peer.resumable && core.isCrowded) measure(core, peer)
-  core.change(peer, 'greet')
-  if (peer.isSeed) expectAnswer(core, peer, { cause: 'link', ms: handshakeMs(core.options) })
+  write(state, peer)
+  if (peer.resumable && state.isCrowded) measure(state, peer)
+  state.change(peer, 'greet')
+  if (peer.isSeed) expectAnswer(state, peer, { cause: 'link', ms: handshakeMs(state.options) })
 }
 
 /** The endpoint of this node that a peer gets in our HELLO (harmony.md 2.11 and 2.12). */
-export function advertisedEndpoint(core: Core, { endpoint, link }: PeerRecord): string {
+export function advertisedEndpoint(
+  state: PeerMachineState,
+  { endpoint, link }: PeerRecord,
+): string {
   const localAddress = link.state === 'own' ? link.localAddress : undefined
   const { host } = parseEndpoint(endpoint) as { readonly host: string }
   return helloEndpoint(
-    ownEndpointFor(host, core.ownEndpoints, localAddress) ?? (core.endpoint as string),
+    ownEndpointFor(host, state.ownEndpoints, localAddress) ?? (state.endpoint as string),
   )
 }
 
 /** Stores the data of a peer's valid HELLO, and checks its identity. */
-export function applyHello(core: Core, peer: PeerRecord, hello: Hello): void {
-  core.strangers.handleHello(peer)
+export function applyHello(state: PeerMachineState, peer: PeerRecord, hello: Hello): void {
+  state.evictionCandidates.handleHello(peer)
   peer.handleHello(hello)
-  identifyPeer(core, peer)
+  identifyPeer(state, peer)
 }

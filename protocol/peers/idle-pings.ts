@@ -4,35 +4,35 @@
 import { isAccepted } from './connection-table.ts'
 import { sweepIntervalMs } from './liveness.ts'
 import { measure } from './outgoing-messages.ts'
-import type { Core } from './peer-machine-state.ts'
+import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 
 /** Pings idle peers that have `detectsDeadLinks`: one per call, round-robin, or all remote ones at once if this node seems firewalled. */
-export function pingIdlePeers(core: Core): void {
-  const { now, options } = core
+export function pingIdlePeers(state: PeerMachineState): void {
+  const { now, options } = state
   // A single peer may use our connection just because of a slow start or an outage. If all of them do, we are behind a firewall.
-  const isFirewalled = !isDialledFromOutside(core)
+  const isFirewalled = !isDialledFromOutside(state)
   // A peer that sends over our connection is pinged one round earlier, because it may be unable to replace that connection if it dies.
-  const roundMs = core.presentCount * sweepIntervalMs(options)
+  const roundMs = state.presentCount * sweepIntervalMs(options)
   let next: PeerRecord | undefined
   let longestMs = 0
-  for (const peer of core.peers.values()) {
+  for (const peer of state.peers.values()) {
     if (!peer.liveness.isUntested(options, now) || !peer.present || !peer.detectsDeadLinks) continue
-    if (core.confirmations.requestTo(peer) !== undefined) continue
+    if (state.confirmations.requestTo(peer) !== undefined) continue
     const waitedMs = now - peer.liveness.answeredAt + (hasDialled(peer) ? 0 : roundMs)
-    if (isFirewalled && core.isRemote(peer)) {
-      measure(core, peer)
+    if (isFirewalled && state.isRemote(peer)) {
+      measure(state, peer)
     } else if (waitedMs > longestMs) {
       next = peer
       longestMs = waitedMs
     }
   }
-  if (next !== undefined) measure(core, next)
+  if (next !== undefined) measure(state, next)
 }
 
-function isDialledFromOutside(core: Core): boolean {
-  for (const peer of core.peers.values()) {
-    if (core.isRemote(peer) && peer.present && hasDialled(peer)) return true
+function isDialledFromOutside(state: PeerMachineState): boolean {
+  for (const peer of state.peers.values()) {
+    if (state.isRemote(peer) && peer.present && hasDialled(peer)) return true
   }
   return false
 }

@@ -6,7 +6,7 @@ import type { ZreMessage } from '../zre/zre.ts'
 import { answerTo, candidateOf, type ElectionMessage } from './elections.ts'
 import { handleMembers } from './member-list-responder.ts'
 import { post } from './outgoing-messages.ts'
-import type { Core } from './peer-machine-state.ts'
+import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { renew } from './quiet-peer-pings.ts'
 
@@ -14,47 +14,51 @@ import { renew } from './quiet-peer-pings.ts'
 const UNHEARD_MS = 1_000
 
 /** Handles all messages except HELLO and answers to probes. */
-export function handleCommand(core: Core, peer: PeerRecord, message: ZreMessage): void {
+export function handleCommand(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  message: ZreMessage,
+): void {
   switch (message.type) {
     case 'whisper':
-      core.effects.push({ type: 'whisper', peer: peer.view(), content: message.content })
+      state.effects.push({ type: 'whisper', peer: peer.view(), content: message.content })
       break
 
     case 'shout':
-      if (core.groups.own.has(message.group)) {
+      if (state.groups.own.has(message.group)) {
         const { group, content } = message
-        core.effects.push({ type: 'shout', peer: peer.view(), group, content })
+        state.effects.push({ type: 'shout', peer: peer.view(), group, content })
       } else if (message.group === MEMBERS_GROUP) {
-        handleMembers(core, peer, message.content)
+        handleMembers(state, peer, message.content)
       } else {
-        core.count('shout-after-leave')
+        state.count('shout-after-leave')
       }
       break
 
     case 'join':
-      handleJoin(core, peer, message)
+      handleJoin(state, peer, message)
       break
     case 'leave':
-      handleLeave(core, peer, message)
+      handleLeave(state, peer, message)
       break
 
     case 'ping':
-      if (isUnheard(core, peer))
-        renew(core, peer, 'link', 'the peer does not receive what we write')
-      if (peer.mailbox.answered) core.count('ping-unanswered')
-      else post(core, peer, { type: 'ping-ok', bytes: 0, holders: 0 })
+      if (isUnheard(state, peer))
+        renew(state, peer, 'link', 'the peer does not receive what we write')
+      if (peer.mailbox.isAnswerQueueFull) state.count('ping-unanswered')
+      else post(state, peer, { type: 'ping-ok', bytes: 0, holders: 0 })
       break
 
     case 'goodbye':
-      core.end(peer, { cause: 'goodbye', reason: 'it said GOODBYE' })
+      state.end(peer, { cause: 'goodbye', reason: 'it said GOODBYE' })
       break
 
     case 'elect':
     case 'leader':
-      handleElection(core, peer, message)
+      handleElection(state, peer, message)
       break
     case 'unknown':
-      core.count('ignored-unknown')
+      state.count('ignored-unknown')
       break
   }
 }
@@ -63,7 +67,7 @@ export function handleCommand(core: Core, peer: PeerRecord, message: ZreMessage)
  * Whether our connection to a peer that has just pinged us is dead. A resumable peer sends a ZRE PING only after hearing nothing from us
  * for seconds. If its confirmation is overdue too, our data does not reach it (harmony.md 5.7).
  */
-function isUnheard({ confirmations, now }: Core, peer: PeerRecord): boolean {
+function isUnheard({ confirmations, now }: PeerMachineState, peer: PeerRecord): boolean {
   const request = confirmations.requestTo(peer)
   return (
     peer.resumable &&
@@ -73,60 +77,60 @@ function isUnheard({ confirmations, now }: Core, peer: PeerRecord): boolean {
 }
 
 /** If all peers together are in too many groups, the peer in the most groups has to go (harmony.md 7.2). */
-export function limitGroups(core: Core, newest: PeerRecord): void {
-  const peer = core.groups.inMostGroups(newest, core.peers.values())
+export function limitGroups(state: PeerMachineState, newest: PeerRecord): void {
+  const peer = state.groups.inMostGroups(newest, state.peers.values())
   if (peer === undefined) return
-  core.count('peer-groups-limit')
+  state.count('peer-groups-limit')
   const reason = 'all peers together are in too many groups, and this one is in the most'
-  core.end(peer, { cause: 'refused', reason })
+  state.end(peer, { cause: 'refused', reason })
 }
 
 function handleJoin(
-  core: Core,
+  state: PeerMachineState,
   peer: PeerRecord,
   { group, status }: { readonly group: string; readonly status: number },
 ): void {
-  checkStatus(core, peer, status)
-  const outcome = core.groups.handleJoin(peer, group)
+  checkStatus(state, peer, status)
+  const outcome = state.groups.handleJoin(peer, group)
   if (outcome === 'refused') {
-    core.count('peer-groups-limit')
-    core.end(peer, { cause: 'refused', reason: 'it is in too many groups' })
+    state.count('peer-groups-limit')
+    state.end(peer, { cause: 'refused', reason: 'it is in too many groups' })
   } else if (outcome === 'joined') {
-    core.effects.push({ type: 'join', peer: peer.view(), group })
-    limitGroups(core, peer)
+    state.effects.push({ type: 'join', peer: peer.view(), group })
+    limitGroups(state, peer)
   }
 }
 
 function handleLeave(
-  core: Core,
+  state: PeerMachineState,
   peer: PeerRecord,
   { group, status }: { readonly group: string; readonly status: number },
 ): void {
-  checkStatus(core, peer, status)
-  if (core.groups.handleLeave(peer, group)) {
-    core.effects.push({ type: 'leave', peer: peer.view(), group })
+  checkStatus(state, peer, status)
+  if (state.groups.handleLeave(peer, group)) {
+    state.effects.push({ type: 'leave', peer: peer.view(), group })
   }
 }
 
 /** A wrong status is counted and accepted, because some nodes count modulo 255 (harmony.md 4.3). */
-function checkStatus(core: Core, peer: PeerRecord, status: number): void {
+function checkStatus(state: PeerMachineState, peer: PeerRecord, status: number): void {
   const before = peer.status
   if (peer.followStatus(status)) return
-  core.count('wrong-status')
-  core.trace({ type: 'wrong-status', uuid: peer.uuid, reason: `${before} to ${status}` })
+  state.count('wrong-status')
+  state.trace({ type: 'wrong-status', uuid: peer.uuid, reason: `${before} to ${status}` })
 }
 
-function handleElection(core: Core, peer: PeerRecord, message: ElectionMessage): void {
+function handleElection(state: PeerMachineState, peer: PeerRecord, message: ElectionMessage): void {
   const { type, group } = message
   const uuid = candidateOf(message)
-  if (uuid === undefined || !core.groups.own.has(group)) {
-    core.count(`ignored-${type}`)
+  if (uuid === undefined || !state.groups.own.has(group)) {
+    state.count(`ignored-${type}`)
     return
   }
-  if (peer.mailbox.answered) core.count('election-unanswered')
-  else post(core, peer, { ...answerTo(message), bytes: 0, holders: 0 })
-  const leader = type === 'leader' ? core.peers.get(uuid) : undefined
-  if (leader !== undefined && core.groups.elect(group, leader)) {
-    core.effects.push({ type: 'leader', peer: leader.view(), group })
+  if (peer.mailbox.isAnswerQueueFull) state.count('election-unanswered')
+  else post(state, peer, { ...answerTo(message), bytes: 0, holders: 0 })
+  const leader = type === 'leader' ? state.peers.get(uuid) : undefined
+  if (leader !== undefined && state.groups.elect(group, leader)) {
+    state.effects.push({ type: 'leader', peer: leader.view(), group })
   }
 }

@@ -19,7 +19,7 @@ interface Copy {
 const NO_IDS: ReadonlySet<number> = new Set()
 
 /** The roll of this node, and its copies of its watchers' rolls. */
-export class Rolls {
+export class IndirectHeartbeatLists {
   /** When each node last polled us, the earliest first. */
   readonly #callers = new Map<number, number>()
   #digest = 0

@@ -7,7 +7,7 @@ import { idOf } from './indirect-heartbeat-lists.ts'
 import type { ConnectionId } from './link-state.ts'
 import { quietMs, sweepIntervalMs } from './liveness.ts'
 import { measure } from './outgoing-messages.ts'
-import type { Core } from './peer-machine-state.ts'
+import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 
 /** Two, so that heartbeats continue if one watcher fails. */
@@ -16,26 +16,26 @@ const WATCHER_COUNT = 2
 const INTERVAL_SHARE = 2 / 3
 
 /** Polls the watchers that are due, if the beacons of many peers do not arrive. */
-export function callRolls(core: Core): void {
-  const { now, options, rolls, suspects } = core
-  rolls.sweep(now - options.expiredTimeoutMs)
-  if (core.presentCount <= FEW_PEERS || suspects.isCutOff) return
+export function callRolls(state: PeerMachineState): void {
+  const { now, options, heartbeatLists, quietPeers } = state
+  heartbeatLists.sweep(now - options.expiredTimeoutMs)
+  if (state.presentCount <= FEW_PEERS || quietPeers.isCutOff) return
   const freshMs = quietMs(options)
   let unheardCount = 0
-  for (const peer of core.peers.values()) {
+  for (const peer of state.peers.values()) {
     if (now - peer.liveness.beaconAt >= freshMs && keepsRoll(peer)) unheardCount++
   }
   if (unheardCount <= FEW_PEERS) return
-  const peers = [...core.peers.values()].filter(keepsRoll)
+  const peers = [...state.peers.values()].filter(keepsRoll)
   const [intervalMs, stepMs] = [freshMs * INTERVAL_SHARE, sweepIntervalMs(options)]
-  const due = watchersAmong(core, peers)
-    .filter((peer) => now - rolls.askedAt(peer) + 0.9 * stepMs > intervalMs)
-    .sort((one, other) => (rolls.askedAt(one) <= rolls.askedAt(other) ? -1 : 1))
+  const due = watchersAmong(state, peers)
+    .filter((peer) => now - heartbeatLists.askedAt(peer) + 0.9 * stepMs > intervalMs)
+    .sort((one, other) => (heartbeatLists.askedAt(one) <= heartbeatLists.askedAt(other) ? -1 : 1))
   // If the interval allows it, stagger the requests to the watchers, so that one late answer leaves no gap.
   for (const peer of due.slice(0, Math.ceil((WATCHER_COUNT * stepMs) / intervalMs))) {
     const connection = peer.outbound as ConnectionId
-    core.effects.push({ type: 'roll', connection, command: rolls.call(peer, now) })
-    measure(core, peer)
+    state.effects.push({ type: 'roll', connection, command: heartbeatLists.call(peer, now) })
+    measure(state, peer)
   }
 }
 
@@ -44,8 +44,8 @@ function keepsRoll({ present, resumption }: PeerRecord): boolean {
 }
 
 /** The responsive peers with the lowest uuids, so that all nodes choose the same. New peers come last: they may be short-lived. */
-function watchersAmong(core: Core, peers: readonly PeerRecord[]): PeerRecord[] {
-  const { now, options, confirmations, roundTrips } = core
+function watchersAmong(state: PeerMachineState, peers: readonly PeerRecord[]): PeerRecord[] {
+  const { now, options, confirmations, roundTrips } = state
   const isLate = (peer: PeerRecord) =>
     now - (confirmations.requestTo(peer)?.progressAt ?? now) >=
     sweepIntervalMs(options) + roundTrips.longestMs
@@ -66,37 +66,45 @@ function watchersAmong(core: Core, peers: readonly PeerRecord[]): PeerRecord[] {
 
 /** A peer asks for our roll, or has sent its own. */
 export function handleRollCommand(
-  core: Core,
+  state: PeerMachineState,
   peer: PeerRecord,
   connection: ConnectionId,
   command: RollCall | Roll,
 ): void {
   if (!peer.present) return
   if (command.type === 'roll') {
-    handleRoll(core, peer, command)
+    handleRoll(state, peer, command)
     return
   }
-  const roll = core.rolls.handleCall(peer.uuid, command, Math.ceil(quietMs(core.options)), core.now)
-  core.effects.push({ type: 'roll', connection, command: roll })
+  const roll = state.heartbeatLists.handleCall(
+    peer.uuid,
+    command,
+    Math.ceil(quietMs(state.options)),
+    state.now,
+  )
+  state.effects.push({ type: 'roll', connection, command: roll })
 }
 
-function handleRoll(core: Core, watcher: PeerRecord, roll: Roll): void {
-  const { options, rolls, now } = core
+function handleRoll(state: PeerMachineState, watcher: PeerRecord, roll: Roll): void {
+  const { options, heartbeatLists, now } = state
   // A watcher with longer timeouts lists dead nodes for too long.
   if (roll.freshMs > Math.ceil(quietMs(options))) return
-  const { ids, before } = rolls.handleRoll(watcher, roll) ?? {}
+  const { ids, before } = heartbeatLists.handleRoll(watcher, roll) ?? {}
   if (ids === undefined) return
-  const heardAt = rolls.askedAt(watcher) - roll.freshMs * INTERVAL_SHARE
-  for (const peer of core.peers.values()) {
+  const heardAt = heartbeatLists.askedAt(watcher) - roll.freshMs * INTERVAL_SHARE
+  for (const peer of state.peers.values()) {
     if (!peer.present) continue
     const id = idOf(peer.uuid)
     if (ids.has(id)) peer.liveness.handleReport(heardAt, options, now)
     // The peer has dropped off the roll. Ping it at once, so that it can answer before it becomes evasive.
-    else if (before?.has(id)) core.suspects.add(peer)
+    else if (before?.has(id)) state.quietPeers.add(peer)
   }
 }
 
 /** Whether a recent roll still lists a peer, so that it needs no PING. */
-export function isListed({ rolls, roundTrips, options, now }: Core, peer: PeerRecord): boolean {
-  return rolls.lists(peer, now - quietMs(options) - roundTrips.longestMs)
+export function isListed(
+  { heartbeatLists, roundTrips, options, now }: PeerMachineState,
+  peer: PeerRecord,
+): boolean {
+  return heartbeatLists.lists(peer, now - quietMs(options) - roundTrips.longestMs)
 }

@@ -207,7 +207,7 @@ export class Liveness {
   }
 
   /** Advances one state (entered, evasive, silent) if the silence is long enough. @returns the event for the application. */
-  fall(silence: Silence): 'evasive' | 'silent' | undefined {
+  advanceState(silence: Silence): 'evasive' | 'silent' | undefined {
     if (this.#state === 'entered' && (silence === 'evasive' || silence === 'silent')) {
       this.#state = 'evasive'
     } else if (this.#state === 'evasive' && silence === 'silent') {

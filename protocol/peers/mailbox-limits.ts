@@ -1,4 +1,4 @@
-// The limits of all mailboxes together. Before a message is queued, the outbox is asked whether a peer reads too slowly and has to be
+// The limits of all mailboxes together. Before a message is queued, the limiter is asked whether a peer reads too slowly and has to be
 // dropped.
 // Spec: harmony.md 7.6 to 7.8.
 
@@ -29,7 +29,7 @@ const ANY_BYTES = 2 ** 48
 const POLICY_SHARE = 0.5
 
 /** Creates the mailboxes of all peers, and keeps them within their limits. */
-export class Outbox {
+export class MailboxLimiter {
   readonly #counts = createMessageCounts()
   readonly #limits: OutboxLimits
   readonly #policies: ReadonlyMap<string, OverflowPolicy>

@@ -213,8 +213,13 @@ export class Mailbox {
   }
 
   /** Whether the limit for queued answers is reached, because the peer does not read them (harmony.md 4.8). */
-  get answered(): boolean {
+  get isAnswerQueueFull(): boolean {
     return this.#waitingAnswerCount >= ANSWERS_MAX
+  }
+
+  /** @deprecated Use `isAnswerQueueFull`. */
+  get answered(): boolean {
+    return this.isAnswerQueueFull
   }
 
   /** Whether a member list can be queued. Half of the capacity is reserved for PING-OK, which barriers rely on (members.md 1.4). */
@@ -265,7 +270,7 @@ export class Mailbox {
    * waiting messages are dropped, because the HELLO replaces them.
    */
   begin(hello: ZreCommand): void {
-    this.forsake()
+    this.endSession()
     this.#hello = hello
     this.#epochStart = this.#writtenMessages
     const messages = this.#messages.filter((message) => message && isContent(message))
@@ -420,11 +425,16 @@ export class Mailbox {
     this.#pinged = this.#answerCount < this.#pingCount ? this.#lastPinged : undefined
   }
 
+  /** @deprecated Use `endSession()`. */
+  forsake(): number {
+    return this.endSession()
+  }
+
   /**
    * Ends the session. Unconfirmed messages count as lost, and the application's waiting messages stay until the next open().
    * @returns how many of the application's messages were lost.
    */
-  forsake(): number {
+  endSession(): number {
     const count = this.unconfirmed
     this.#counts.unconfirmed -= count
     this.#counts.lost += count

@@ -9,7 +9,7 @@ import { hostOf } from './discovery-progress.ts'
 import { askMembers, isSecondHand } from './member-list-responder.ts'
 import { type Guest, isLocated, type Member, type MemberList, STANDINGS } from './members.ts'
 import { forget } from './peer-cleanup.ts'
-import type { Core } from './peer-machine-state.ts'
+import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 
 /** A node on a list. */
@@ -37,8 +37,8 @@ const ASK_AGAIN_MS = 1_000
 const DIALS_MAX = 128
 
 /** The witnesses of one Sync: the peers that it asks for their member lists. */
-export class Witnesses {
-  readonly #core: Core
+export class MemberListCollector {
+  readonly #state: PeerMachineState
   readonly #group: string
   readonly #asked = new Map<PeerRecord, Witness>()
   /** The union of the lists, without the nodes of other networks. */
@@ -50,8 +50,8 @@ export class Witnesses {
   /** Nodes that said goodbye during this wait. A list may be older than that. */
   readonly #left = new Set<Uuid>()
 
-  constructor(core: Core, group: string) {
-    this.#core = core
+  constructor(state: PeerMachineState, group: string) {
+    this.#state = state
     this.#group = group
   }
 
@@ -61,7 +61,7 @@ export class Witnesses {
 
   /** Whether the peers' lists include every node that our own discovery could find. */
   get vouch(): boolean {
-    const { search, presentCount, ownEndpoints } = this.#core
+    const { discoveryProgress, presentCount, ownEndpoints } = this.#state
     const searched = [...this.#asked].flatMap(([peer, { list }]) =>
       list?.hasSearched ? { ...list, network: this.#networkOf(peer.endpoint) } : [],
     )
@@ -75,7 +75,12 @@ export class Witnesses {
       isUsed(way) &&
       (way === 'gossip' || networks.every((own) => isUsed(way, this.#networkOf(own.endpoint))))
     const areSettled = searched.every(({ isSettled }) => isSettled)
-    return presentCount > 0 && areSettled && !this.#hasUnexplained && search.ways.every(isCovered)
+    return (
+      presentCount > 0 &&
+      areSettled &&
+      !this.#hasUnexplained &&
+      discoveryProgress.ways.every(isCovered)
+    )
   }
 
   /** Whether a witness that has searched has sent its list. */
@@ -105,7 +110,7 @@ export class Witnesses {
   consider(peer: PeerRecord, hasPassed: (peer: PeerRecord) => boolean): boolean {
     const isFit =
       peer.resumable && peer.state === 'entered' && peer.mailbox.hasRoomForList && !this.has(peer)
-    const canFind = this.#core.search.ways.length > 0 || peer.source === 'seed'
+    const canFind = this.#state.discoveryProgress.ways.length > 0 || peer.source === 'seed'
     if (!isFit || !canFind || this.#asked.size >= ASKED_MAX) return false
     const mayStillHelp = (other: PeerRecord): boolean =>
       other.state === 'entered' && (this.#asked.get(other)?.list?.hasSearched ?? !hasPassed(other))
@@ -115,18 +120,18 @@ export class Witnesses {
     if (near.filter(mayStillHelp).length >= WITNESS_COUNT) return false
     const beside = asked.filter(({ endpoint }) => hostOf(endpoint) === hostOf(peer.endpoint))
     if (beside.length >= ASKED_PER_MACHINE_MAX || beside.some(mayStillHelp)) return false
-    this.#asked.set(peer, { askedAt: this.#core.now, isAsked: true, list: undefined })
-    askMembers(this.#core, peer, this.#group)
+    this.#asked.set(peer, { askedAt: this.#state.now, isAsked: true, list: undefined })
+    askMembers(this.#state, peer, this.#group)
     return true
   }
 
   askAgain(): void {
-    const { now } = this.#core
+    const { now } = this.#state
     for (const [peer, witness] of this.#asked) {
       if (witness.isAsked || !peer.present || now - witness.askedAt < ASK_AGAIN_MS) continue
       witness.askedAt = now
       witness.isAsked = true
-      askMembers(this.#core, peer, this.#group)
+      askMembers(this.#state, peer, this.#group)
     }
   }
 
@@ -134,7 +139,7 @@ export class Witnesses {
   handleList(peer: PeerRecord, list: MemberList): void {
     const witness = this.#asked.get(peer)
     if (!witness?.isAsked || list.group !== this.#group) return
-    const sharesWay = list.ways.some((way) => this.#core.search.ways.includes(way))
+    const sharesWay = list.ways.some((way) => this.#state.discoveryProgress.ways.includes(way))
     if (!sharesWay && peer.source !== 'seed') return
     witness.isAsked = false
     witness.list = list
@@ -147,7 +152,7 @@ export class Witnesses {
   }
 
   #merge(): void {
-    const { options, peers } = this.#core
+    const { options, peers } = this.#state
     const before = this.#listed
     const listed = new Map<Uuid, ListedMember>()
     this.#listed = listed
@@ -172,15 +177,15 @@ export class Witnesses {
     for (const uuid of before.keys()) {
       const peer = listed.has(uuid) ? undefined : peers.get(uuid)
       const isObsolete = peer?.source === 'list' && isSecondHand(peer) && !peer.isUp
-      if (isObsolete) forget(this.#core, peer, 'it is no longer listed')
+      if (isObsolete) forget(this.#state, peer, 'it is no longer listed')
     }
   }
 
   /** Whether our own discovery could find a listed node. Also dials the node if it is on one of our networks. */
   #expects(member: Member, witness: PeerRecord, { ways }: MemberList): boolean {
-    const { peers, search } = this.#core
+    const { peers, discoveryProgress } = this.#state
     if (!isLocated(member.standing) || peers.has(member.uuid)) return true
-    const shared = ways.filter((way) => search.ways.includes(way))
+    const shared = ways.filter((way) => discoveryProgress.ways.includes(way))
     if (shared.some((way) => way !== 'gossip') && this.#isNeighbour(member.endpoint, witness)) {
       this.#dial(member)
       return true
@@ -197,7 +202,7 @@ export class Witnesses {
    */
   #isBeyondSeed({ standing, endpoint, isAnnounced }: Member, witness: PeerRecord): boolean {
     if (standing === 'entering') return false
-    if (this.#core.search.isSeed(endpoint)) return true
+    if (this.#state.discoveryProgress.isSeed(endpoint)) return true
     return isAnnounced && witness.source === 'seed' && !this.#isNeighbour(witness.endpoint, witness)
   }
 
@@ -211,13 +216,13 @@ export class Witnesses {
   /** The first endpoint of this node that is on the same network as `endpoint`. Undefined if `endpoint` is behind a router. */
   #networkOf(endpoint: string): OwnEndpoint | undefined {
     const host = hostOf(endpoint)
-    return this.#core.ownEndpoints.find((own) => isNear(host, hostOf(own.endpoint), own.bits))
+    return this.#state.ownEndpoints.find((own) => isNear(host, hostOf(own.endpoint), own.bits))
   }
 
   #dial({ uuid, endpoint }: Member): void {
     if (this.#dialled.has(uuid) || this.#dialled.size >= DIALS_MAX) return
     this.#dialled.add(uuid)
-    addPeer(this.#core, { uuid, endpoint, source: 'list' })
+    addPeer(this.#state, { uuid, endpoint, source: 'list' })
   }
 }
 

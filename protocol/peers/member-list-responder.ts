@@ -18,7 +18,7 @@ import {
   type Standing,
 } from './members.ts'
 import { post } from './outgoing-messages.ts'
-import type { Core } from './peer-machine-state.ts'
+import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 
 /** Upper bound for the bytes of a SHOUT other than its content. */
@@ -29,24 +29,24 @@ const OBSERVER_HEADER = 'lyre-observer'
 const ANNOUNCING: readonly Source[] = ['beacon', 'gossip', 'mdns']
 
 /** Asks a Lyre node for its list. Earlier versions do not answer. */
-export function askMembers(core: Core, peer: PeerRecord, group: string): void {
-  const { messageBytesMax = Number.POSITIVE_INFINITY } = core.options.limits
+export function askMembers(state: PeerMachineState, peer: PeerRecord, group: string): void {
+  const { messageBytesMax = Number.POSITIVE_INFINITY } = state.options.limits
   const bytesMax = Math.max(0, Math.min(LIST_BYTES_MAX, messageBytesMax - HEADER_BYTES_MAX))
-  send(core, peer, encodeMembers({ type: 'question', group, bytesMax }))
+  send(state, peer, encodeMembers({ type: 'question', group, bytesMax }))
 }
 
 /** A question or a list has arrived. */
-export function handleMembers(core: Core, peer: PeerRecord, content: Frames): void {
+export function handleMembers(state: PeerMachineState, peer: PeerRecord, content: Frames): void {
   let message: MemberQuestion | MemberList
   try {
     message = decodeMembers(content)
   } catch (error) {
     if (!(error instanceof WireError)) throw error
-    core.count('members-refused')
+    state.count('members-refused')
     return
   }
-  if (message.type === 'question') answer(core, peer, message)
-  else for (const sync of core.syncs) sync.handleList(peer, message)
+  if (message.type === 'question') answer(state, peer, message)
+  else for (const sync of state.syncs) sync.handleList(peer, message)
 }
 
 /** What this node knows of another one. @param group empty: all peers are members. */
@@ -73,55 +73,66 @@ export function isEntering(peer: PeerRecord): boolean {
   return !peer.isSeed && !isSecondHand(peer) && standingOf(peer, '') === 'entering'
 }
 
-function isOnOwnMachine({ ownEndpoints }: Core, { endpoint }: PeerRecord): boolean {
+function isOnOwnMachine({ ownEndpoints }: PeerMachineState, { endpoint }: PeerRecord): boolean {
   const host = hostOf(endpoint)
   return isLoopback(host) || ownEndpoints.some((own) => hostOf(own.endpoint) === host)
 }
 
-function answer(core: Core, asker: PeerRecord, { group, bytesMax }: MemberQuestion): void {
-  const list = asker.mailbox.hasRoomForList ? encodeMembers(listFor(core, asker, group)) : undefined
+function answer(
+  state: PeerMachineState,
+  asker: PeerRecord,
+  { group, bytesMax }: MemberQuestion,
+): void {
+  const list = asker.mailbox.hasRoomForList
+    ? encodeMembers(listFor(state, asker, group))
+    : undefined
   if (list !== undefined && list.length <= Math.min(bytesMax, LIST_BYTES_MAX)) {
-    send(core, asker, list)
+    send(state, asker, list)
   } else {
-    core.count('members-unanswered')
+    state.count('members-unanswered')
   }
 }
 
-function listFor(core: Core, asker: PeerRecord, group: string): MemberList {
-  const { search, now } = core
-  const others = [...core.peers.values()].filter((peer) => peer !== asker && !peer.isSeed)
-  const present = [asker, ...others.filter((peer) => peer.present), ...core.ownEndpoints]
+function listFor(state: PeerMachineState, asker: PeerRecord, group: string): MemberList {
+  const { discoveryProgress, now } = state
+  const others = [...state.peers.values()].filter((peer) => peer !== asker && !peer.isSeed)
+  const present = [asker, ...others.filter((peer) => peer.present), ...state.ownEndpoints]
   const endpoints = present.map(({ endpoint }) => endpoint)
   const isChanging = (peer: PeerRecord): boolean =>
     peer.present
       ? peer.state !== 'entered' || now - peer.sinceAt < LISTEN_MS
-      : peer.source !== 'list' && listedStandingOf(core, peer, '') === 'entering'
+      : peer.source !== 'list' && listedStandingOf(state, peer, '') === 'entering'
 
   // Nodes on one machine share the same blind spots, so the asker needs a witness on another machine.
   const sharesBlindSpots =
-    isOnOwnMachine(core, asker) &&
-    others.some((peer) => peer.present && !isOnOwnMachine(core, peer))
+    isOnOwnMachine(state, asker) &&
+    others.some((peer) => peer.present && !isOnOwnMachine(state, peer))
   // Listing a node that is known only second-hand would keep a stale entry alive.
   const known = others.filter((peer) => !isSecondHand(peer) || peer.unreachable !== undefined)
 
   return {
     type: 'list',
     group,
-    ways: search.ways,
-    hasSearched: now >= search.endAt && !sharesBlindSpots,
-    isSettled: !search.missesMachine(endpoints, now) && !others.some(isChanging),
-    members: known.map((peer) => memberOf(core, peer, group)),
+    ways: discoveryProgress.ways,
+    hasSearched: now >= discoveryProgress.endAt && !sharesBlindSpots,
+    isSettled: !discoveryProgress.missesMachine(endpoints, now) && !others.some(isChanging),
+    members: known.map((peer) => memberOf(state, peer, group)),
     guests: known
-      .filter((peer) => isGuest(core, peer, asker, group))
+      .filter((peer) => isGuest(state, peer, asker, group))
       .map((peer) => guestOf(peer, group)),
   }
 }
 
 /** Whether a member and the asker look like two laptops behind firewalls (members.md 2.7). */
-function isGuest(core: Core, peer: PeerRecord, asker: PeerRecord, group: string): boolean {
+function isGuest(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  asker: PeerRecord,
+  group: string,
+): boolean {
   if (standingOf(peer, group) !== 'member') return false
   const pair = [peer, asker]
-  if (!core.isCrowded && pair.every(({ addressBook }) => addressBook.isUndialable)) return true
+  if (!state.isCrowded && pair.every(({ addressBook }) => addressBook.isUndialable)) return true
   const isProgramGroup = group !== '' && channelOfGroup(group) === undefined
   return !isProgramGroup && pair.every(({ headers }) => Object.hasOwn(headers, VISITOR_HEADER))
 }
@@ -132,22 +143,26 @@ function guestOf({ uuid, headers }: PeerRecord, group: string): Guest {
 }
 
 /** Like standingOf(), but a new record does not make an unreachable node new (members.md 2.8). */
-function listedStandingOf({ search, options }: Core, peer: PeerRecord, group: string): Standing {
-  const { beaconAt = Number.NEGATIVE_INFINITY } = search.unreached.about(peer.uuid)
+function listedStandingOf(
+  { discoveryProgress, options }: PeerMachineState,
+  peer: PeerRecord,
+  group: string,
+): Standing {
+  const { beaconAt = Number.NEGATIVE_INFINITY } = discoveryProgress.unreached.about(peer.uuid)
   const hasFailedBefore = peer.sinceAt - beaconAt < options.evasiveTimeoutMs
   const isConnected = peer.present || peer.heard || peer.isUp
   return hasFailedBefore && !isConnected ? 'unreachable' : standingOf(peer, group)
 }
 
-function memberOf(core: Core, peer: PeerRecord, group: string): Member {
+function memberOf(state: PeerMachineState, peer: PeerRecord, group: string): Member {
   const { uuid, name, source, liveness, sinceAt } = peer
   const isAnnounced = liveness.beaconAt > sinceAt || ANNOUNCING.includes(source)
   // Treat a peer that only our own program named (as a seed, or manually) as private, because it may belong to another network.
   const isPrivate = !isAnnounced && (source === 'seed' || source === 'manual')
-  const standing = isPrivate && peer.present ? 'outside' : listedStandingOf(core, peer, group)
+  const standing = isPrivate && peer.present ? 'outside' : listedStandingOf(state, peer, group)
   return { uuid, standing, endpoint: publicEndpoint(peer.endpoint), name, isAnnounced }
 }
 
-function send(core: Core, peer: PeerRecord, bytes: Uint8Array): void {
-  post(core, peer, { type: 'shout', group: MEMBERS_GROUP, content: [bytes], bytes: 0, holders: 0 })
+function send(state: PeerMachineState, peer: PeerRecord, bytes: Uint8Array): void {
+  post(state, peer, { type: 'shout', group: MEMBERS_GROUP, content: [bytes], bytes: 0, holders: 0 })
 }

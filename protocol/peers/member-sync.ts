@@ -7,10 +7,10 @@ import { publicGroups } from '../channels/channels.ts'
 import { NO_HEADERS } from '../zre/zre.ts'
 import { DIAL } from './dial-scheduler.ts'
 import { LISTEN_MS } from './discovery-progress.ts'
-import { Witnesses } from './member-list-collector.ts'
+import { MemberListCollector } from './member-list-collector.ts'
 import { answersIn, standingOf } from './member-list-responder.ts'
 import { isLocated, type Member, type MemberList, NAME_BYTES_MAX } from './members.ts'
-import type { Core } from './peer-machine-state.ts'
+import type { PeerMachineState } from './peer-machine-state.ts'
 import type { Peer, PeerRecord } from './peer-record.ts'
 import { mayBeMember } from './possible-members.ts'
 import { Barriers } from './sync-barriers.ts'
@@ -63,10 +63,10 @@ const STANDSTILL_MS = 1_000
 
 /** Waits until this node has met all nodes. Its owner calls step() several times a second, and whenever a peer has answered. */
 export class Sync {
-  readonly #core: Core
+  readonly #state: PeerMachineState
   readonly #options: SyncOptions
   readonly #barriers: Barriers
-  readonly #witnesses: Witnesses
+  readonly #listCollector: MemberListCollector
   /** Nodes that had failed before this wait. They are reported as missing, but not awaited. */
   readonly #failed = new Set<Uuid>()
   /** The states that each awaited node has reached so far. Reaching a new state counts as progress. */
@@ -81,44 +81,45 @@ export class Sync {
   #listensUntil: number
 
   /** @param now the time on the caller's clock, which keeps running while the process is suspended. */
-  constructor(core: Core, options: SyncOptions, now: number) {
-    this.#core = core
+  constructor(state: PeerMachineState, options: SyncOptions, now: number) {
+    this.#state = state
     this.#options = options
-    this.#barriers = new Barriers(core, (peer) => this.#isKnown(peer))
-    this.#witnesses = new Witnesses(core, options.group)
+    this.#barriers = new Barriers(state, (peer) => this.#isKnown(peer))
+    this.#listCollector = new MemberListCollector(state, options.group)
     this.#begunAt = now
     this.#steppedAt = now
     this.#progressAt = now
 
-    const isLater = options.listens === 'once' && core.search.lastFor(options.group) !== undefined
+    const isLater =
+      options.listens === 'once' && state.discoveryProgress.lastFor(options.group) !== undefined
     this.#known = isLater ? options.known : undefined
-    const listenMs = this.#known === undefined ? listenMsOf(core, options) : 0
+    const listenMs = this.#known === undefined ? listenMsOf(state, options) : 0
     this.#listensUntil = now + listenMs
     this.#isRepeat = isLater && listenMs === 0
 
-    for (const peer of core.peers.values()) {
+    for (const peer of state.peers.values()) {
       const hasFailed = peer.present ? peer.state !== 'entered' : peer.unreachable !== undefined
       if (hasFailed) this.#failed.add(peer.uuid)
     }
 
     // These questions leave before the requests of the caller, so the lists precede the replies.
     for (const uuid of this.#known?.witnesses ?? []) {
-      const peer = core.peers.get(uuid)
+      const peer = state.peers.get(uuid)
       if (peer !== undefined) this.#askForList(peer)
     }
   }
 
   handleList(peer: PeerRecord, list: MemberList): void {
-    this.#witnesses.handleList(peer, list)
+    this.#listCollector.handleList(peer, list)
   }
 
   handleGoodbye(uuid: Uuid): void {
-    this.#witnesses.handleGoodbye(uuid)
+    this.#listCollector.handleGoodbye(uuid)
   }
 
   /** Sends what is due. Call it after the application has reacted to all events. */
   step(contacts: SyncContacts, now: number): SyncState {
-    const { search, endpoint, options } = this.#core
+    const { discoveryProgress, endpoint, options } = this.#state
     const { group, listens, timeoutMs = Number.POSITIVE_INFINITY } = this.#options
     const hasStoodStill = now - this.#steppedAt > STANDSTILL_MS
     const isDeaf = endpoint === undefined || contacts === 'pending'
@@ -126,30 +127,31 @@ export class Sync {
     if (hasStoodStill || isDeaf) this.#listensUntil = now + LISTEN_MS
 
     this.#ask()
-    const isVouched = contacts !== 'pending' && this.#witnesses.vouch
+    const isVouched = contacts !== 'pending' && this.#listCollector.vouch
     const unheard = this.#missing(isVouched).filter((peer) => this.#isWanted(peer))
     const awaited = unheard.filter((peer) => this.#awaits(peer, now))
     const missing = unheard.filter(
       (peer) => !this.#isAbsentOnlooker(peer) || awaited.includes(peer),
     )
-    if (missing.length > 0) this.#witnesses.askAgain()
+    if (missing.length > 0) this.#listCollector.askAgain()
 
     const needsNoSearch = isVouched || this.#known !== undefined
-    const hasListened = now >= this.#listensUntil && this.#core.now >= search.endAt
+    const hasListened = now >= this.#listensUntil && this.#state.now >= discoveryProgress.endAt
     const hasSearched = needsNoSearch || hasListened || listens === 'never'
     // Listening counts as progress too, because a scan takes longer than #patienceMs.
     if (!hasSearched && !isDeaf) this.#progressAt = now
     const isStuck = now - this.#progressAt >= this.#patienceMs
-    if (isStuck) for (const { uuid } of awaited) search.unreached.note(uuid, { isGivenUp: true })
+    if (isStuck)
+      for (const { uuid } of awaited) discoveryProgress.unreached.note(uuid, { isGivenUp: true })
     const longestMs = Math.min(timeoutMs, 2 * Math.max(options.expiredTimeoutMs, 30_000))
     const isOver = isStuck || now >= this.#begunAt + longestMs
     const isFinal = isOver || (hasSearched && awaited.length === 0 && !this.#awaitsWitness())
     this.#steppedAt = now
 
     // A wait that has run out of time counts too, or short waits would search for ever.
-    const couldHearAll = isVouched || (!isDeaf && this.#core.now >= search.endAt)
+    const couldHearAll = isVouched || (!isDeaf && this.#state.now >= discoveryProgress.endAt)
     if (isFinal && couldHearAll && listens === 'once' && !this.#isRepeat)
-      search.handleSearched(group)
+      discoveryProgress.handleSearched(group)
     if (isFinal) this.#noteUnreached()
     return {
       isComplete: hasSearched && missing.length === 0 && (needsNoSearch || contacts === 'answered'),
@@ -160,31 +162,31 @@ export class Sync {
 
   /** Keeps for later waits what the witnesses say of nodes that this one cannot dial. */
   #noteUnreached(): void {
-    const { peers, search } = this.#core
-    for (const [uuid, { standing }] of this.#witnesses.listed) {
+    const { peers, discoveryProgress } = this.#state
+    for (const [uuid, { standing }] of this.#listCollector.listed) {
       if (peers.get(uuid)?.unreachable === undefined || standing === 'entering') continue
-      search.unreached.note(uuid, { isIsolated: standing === 'unreachable' })
-      if (standing === 'member') search.unreached.note(uuid, { isGivenUp: true })
+      discoveryProgress.unreached.note(uuid, { isIsolated: standing === 'unreachable' })
+      if (standing === 'member') discoveryProgress.unreached.note(uuid, { isGivenUp: true })
     }
   }
 
   /** How long the wait goes on without progress. */
   get #patienceMs(): number {
-    return 2 * Math.max(this.#core.options.evasiveTimeoutMs, LISTEN_MS)
+    return 2 * Math.max(this.#state.options.evasiveTimeoutMs, LISTEN_MS)
   }
 
   /** Asks witnesses for their member lists, and advances the barriers of witnesses and members. */
   #ask(): void {
-    const [barriers, witnesses] = [this.#barriers, this.#witnesses]
-    const present = [...this.#core.peers.values()].filter((peer) => peer.present)
+    const [barriers, listCollector] = [this.#barriers, this.#listCollector]
+    const present = [...this.#state.peers.values()].filter((peer) => peer.present)
     const matters = (peer: PeerRecord): boolean =>
-      witnesses.has(peer) ||
+      listCollector.has(peer) ||
       (standingOf(peer, this.#options.group) !== 'outside' && this.#isWanted(peer))
     // Members come first as witnesses, because the wait needs their answers anyway.
     if (this.#isRepeat) present.sort((one, other) => Number(matters(other)) - Number(matters(one)))
 
     // Handle answers first, because a peer that has passed its barrier without a list frees a slot for another witness.
-    for (const peer of present) if (witnesses.has(peer)) barriers.advance(peer)
+    for (const peer of present) if (listCollector.has(peer)) barriers.advance(peer)
     for (const peer of present) {
       if (this.#known === undefined) this.#askForList(peer)
       if (matters(peer)) barriers.advance(peer)
@@ -194,7 +196,8 @@ export class Sync {
   /** Makes a peer a witness, if another one is needed. */
   #askForList(peer: PeerRecord): void {
     const barriers = this.#barriers
-    if (this.#witnesses.consider(peer, (other) => barriers.hasPassed(other))) barriers.renew(peer)
+    if (this.#listCollector.consider(peer, (other) => barriers.hasPassed(other)))
+      barriers.renew(peer)
   }
 
   #isKnown({ uuid }: Pick<Peer, 'uuid'>): boolean {
@@ -214,17 +217,17 @@ export class Sync {
 
   /** Whether a witness has yet to answer. Even a witness outside the group is awaited, because its list may name a member. */
   #awaitsWitness(): boolean {
-    const hasEnough = this.#isRepeat && this.#witnesses.haveAnswered
+    const hasEnough = this.#isRepeat && this.#listCollector.haveAnswered
     const isNeeded = (peer: PeerRecord): boolean =>
-      this.#witnesses.has(peer) && (!hasEnough || answersIn(peer, this.#options.group))
-    return [...this.#core.peers.values()].some(
+      this.#listCollector.has(peer) && (!hasEnough || answersIn(peer, this.#options.group))
+    return [...this.#state.peers.values()].some(
       (peer) => isNeeded(peer) && peer.state === 'entered' && !this.#barriers.hasPassed(peer),
     )
   }
 
   #missing(isVouched: boolean): Peer[] {
-    const { peers } = this.#core
-    const { listed, haveAnswered: hasList } = this.#witnesses
+    const { peers } = this.#state
+    const { listed, haveAnswered: hasList } = this.#listCollector
     const evidence = { group: this.#options.group, isRepeat: this.#isRepeat, hasList, isVouched }
     const missing: Peer[] = []
     for (const peer of peers.values()) {
@@ -235,7 +238,7 @@ export class Sync {
         if (standing !== 'outside' && !hasAnswered) missing.push(peer.view())
       } else if (member?.standing === 'member' || member?.standing === 'evasive') {
         missing.push({ ...this.#viewOf(member), state: peer.state })
-      } else if (mayBeMember(this.#core, peer, member?.standing, evidence)) {
+      } else if (mayBeMember(this.#state, peer, member?.standing, evidence)) {
         missing.push({ ...peer.view(), name: peer.name || member?.name || peer.endpoint })
       }
     }
@@ -247,9 +250,10 @@ export class Sync {
 
   /** Whether a missing node may still answer. Also records that node's progress. */
   #awaits({ uuid, state }: Peer, now: number): boolean {
-    const peer = this.#core.peers.get(uuid)
-    const member = this.#witnesses.listed.get(uuid)
-    const hasFailed = this.#failed.has(uuid) || this.#core.search.unreached.about(uuid).isGivenUp
+    const peer = this.#state.peers.get(uuid)
+    const member = this.#listCollector.listed.get(uuid)
+    const hasFailed =
+      this.#failed.has(uuid) || this.#state.discoveryProgress.unreached.about(uuid).isGivenUp
     const isHopeless = peer?.present
       ? state !== 'entered'
       : member?.standing === 'evasive' || member?.isAwaited === false || hasFailed
@@ -259,7 +263,7 @@ export class Sync {
     if (reached === undefined && this.#isLate(now)) return false
     reached ??= new Set()
     this.#reached.set(uuid, reached)
-    const isSending = peer?.present && this.#core.now - peer.liveness.heardAt < STANDSTILL_MS
+    const isSending = peer?.present && this.#state.now - peer.liveness.heardAt < STANDSTILL_MS
     // A dial counts as progress only when it is answered.
     const stage = state === 'dialling' ? 'discovered' : state
     if (isSending || !reached.has(stage)) this.#progressAt = now
@@ -269,20 +273,23 @@ export class Sync {
 
   /** Whether a guest has had the time to connect, and has not done so (members.md 5.8). */
   #isBlockedGuest(uuid: Uuid, now: number): boolean {
-    const core = this.#core
-    const peer = core.peers.get(uuid)
-    if (!this.#witnesses.guests.has(uuid) || peer?.heard || peer?.isUp) return false
-    const triedMs = peer === undefined ? now - this.#begunAt : core.now - peer.sinceAt
-    return triedMs >= LISTEN_MS + DIAL.roundTripCount * this.#witnesses.roundTripMs
+    const state = this.#state
+    const peer = state.peers.get(uuid)
+    if (!this.#listCollector.guests.has(uuid) || peer?.heard || peer?.isUp) return false
+    const triedMs = peer === undefined ? now - this.#begunAt : state.now - peer.sinceAt
+    return triedMs >= LISTEN_MS + DIAL.roundTripCount * this.#listCollector.roundTripMs
   }
 
   #isAbsentOnlooker({ uuid }: Peer): boolean {
-    if (this.#core.peers.get(uuid)?.present) return false
-    return this.#witnesses.guests.get(uuid)?.isOnlooker === true
+    if (this.#state.peers.get(uuid)?.present) return false
+    return this.#listCollector.guests.get(uuid)?.isOnlooker === true
   }
 
   #isLate(now: number): boolean {
-    return now - this.#listensUntil > this.#patienceMs && this.#core.now > this.#core.search.endAt
+    return (
+      now - this.#listensUntil > this.#patienceMs &&
+      this.#state.now > this.#state.discoveryProgress.endAt
+    )
   }
 
   #viewOf({ uuid, name, endpoint, standing }: Member): Peer {
@@ -300,9 +307,12 @@ export class Sync {
 }
 
 /** How long a wait listens from its beginning, unless witnesses vouch (members.md 5.1 and 6.1). */
-function listenMsOf({ search, peers, now }: Core, { group, listens }: SyncOptions): number {
+function listenMsOf(
+  { discoveryProgress, peers, now }: PeerMachineState,
+  { group, listens }: SyncOptions,
+): number {
   if (listens !== 'once') return listens === 'now' ? LISTEN_MS : 0
-  const last = search.lastFor(group)
+  const last = discoveryProgress.lastFor(group)
   const members = [...peers.values()].filter((peer) => peer.present && answersIn(peer, group))
   if (last === undefined || last.hasLostMachine || members.length === 0) return LISTEN_MS
 

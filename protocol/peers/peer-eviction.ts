@@ -5,7 +5,7 @@ import { FairSlots } from '../base/fair-slots.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 
 /** The peers that have never entered. */
-export class Strangers {
+export class EvictionCandidates {
   /** Peers that never said HELLO, the oldest first. */
   readonly #strangers = new FairSlots<PeerRecord>(Number.POSITIVE_INFINITY)
   /** Peers that never entered and cannot be reached, the oldest first. */

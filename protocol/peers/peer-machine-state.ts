@@ -9,27 +9,27 @@ import { NEVER } from '../base/time.ts'
 import type { Headers } from '../zre/zre.ts'
 import { AwakeClock } from './awake-clock.ts'
 import { FEW_PEERS } from './congestion-control.ts'
-import { Connections } from './connection-table.ts'
+import { ConnectionTable } from './connection-table.ts'
 import { Confirmations } from './delivery-confirmations.ts'
 import { Dials } from './dial-scheduler.ts'
-import { Search } from './discovery-progress.ts'
+import { DiscoveryProgress } from './discovery-progress.ts'
 import type { Effect, Trace } from './effects.ts'
 import { Greeted } from './greeted-nodes.ts'
 import { Groups } from './groups.ts'
-import { Rolls } from './indirect-heartbeat-lists.ts'
+import { IndirectHeartbeatLists } from './indirect-heartbeat-lists.ts'
 import { handshakeMs } from './liveness.ts'
-import { Outbox } from './mailbox-limits.ts'
+import { MailboxLimiter } from './mailbox-limits.ts'
 import type { MemberList } from './members.ts'
 import type { HarmonyOptions } from './options.ts'
-import { Strangers } from './peer-eviction.ts'
+import { EvictionCandidates } from './peer-eviction.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
 import { PendingConnections } from './pending-connections.ts'
 import { Probes } from './probe-table.ts'
-import { Suspects } from './quiet-peer-queue.ts'
+import { QuietPeerQueue } from './quiet-peer-queue.ts'
 import { Refusals } from './refused-endpoints.ts'
-import { RoundTrips } from './round-trip-times.ts'
+import { RoundTripTimes } from './round-trip-times.ts'
 import type { ContactEvent } from './session-states.ts'
-import { Jams } from './stalled-sessions.ts'
+import { StalledSessions } from './stalled-sessions.ts'
 
 /** Why a session ends. */
 export interface Ending {
@@ -50,25 +50,25 @@ export interface SyncListener {
 }
 
 /** The state of one peer machine. */
-export class Core {
+export class PeerMachineState {
   readonly options: HarmonyOptions
   readonly clock = new AwakeClock()
   readonly peers = new Map<Uuid, PeerRecord>()
-  readonly connections: Connections
+  readonly connections: ConnectionTable
   readonly pendingConnections: PendingConnections
   readonly confirmations = new Confirmations()
   readonly dials: Dials
   readonly greeted = new Greeted()
   readonly groups: Groups
-  readonly jams = new Jams()
-  readonly outbox: Outbox
+  readonly stalledSessions = new StalledSessions()
+  readonly mailboxLimiter: MailboxLimiter
   readonly probes = new Probes()
   readonly refusals: Refusals
-  readonly rolls = new Rolls()
-  readonly roundTrips = new RoundTrips()
-  readonly search = new Search()
-  readonly strangers = new Strangers()
-  readonly suspects: Suspects
+  readonly heartbeatLists = new IndirectHeartbeatLists()
+  readonly roundTrips = new RoundTripTimes()
+  readonly discoveryProgress = new DiscoveryProgress()
+  readonly evictionCandidates = new EvictionCandidates()
+  readonly quietPeers: QuietPeerQueue
   readonly syncs = new Set<SyncListener>()
   readonly effects = new Queue<Effect>()
   readonly counters = new Map<string, number>()
@@ -95,10 +95,10 @@ export class Core {
     this.headers = options.headers
     this.pendingConnections = new PendingConnections(limits.arrivalsMax, handshakeMs(options))
     this.dials = new Dials(this.clock, { uuid, dialsMax: limits.dialsMax }, this)
-    this.suspects = new Suspects(this)
-    this.connections = new Connections(this)
+    this.quietPeers = new QuietPeerQueue(this)
+    this.connections = new ConnectionTable(this)
     this.groups = new Groups(limits)
-    this.outbox = new Outbox(limits, overflow)
+    this.mailboxLimiter = new MailboxLimiter(limits, overflow)
     this.refusals = new Refusals(limits.peersMax)
   }
 
@@ -144,8 +144,11 @@ export class Core {
 
   /** The earliest deadline of all parts. */
   get wakeAt(): number {
-    const { sweepAt, confirmations, dials, probes, suspects } = this
-    const askAt = Math.min(confirmations.pollTimeout(), Math.max(suspects.pollTimeout(), this.now))
+    const { sweepAt, confirmations, dials, probes, quietPeers } = this
+    const askAt = Math.min(
+      confirmations.pollTimeout(),
+      Math.max(quietPeers.pollTimeout(), this.now),
+    )
     return Math.min(sweepAt, askAt, dials.pollTimeout(), probes.pollTimeout())
   }
 
@@ -159,18 +162,23 @@ export class Core {
 
   /** Forgets everything except the groups of this node, and the nodes that may still have its HELLO. */
   clear(): void {
-    for (const part of [this.strangers, this.pendingConnections, this.confirmations, this.dials]) {
+    for (const part of [
+      this.evictionCandidates,
+      this.pendingConnections,
+      this.confirmations,
+      this.dials,
+    ]) {
       part.clear()
     }
     this.peers.clear()
     this.endings.clear()
     this.entering.clear()
-    this.jams.clear()
+    this.stalledSessions.clear()
     this.probes.clear()
     this.refusals.clear()
-    this.rolls.clear()
-    this.search.clear()
-    this.suspects.clear()
+    this.heartbeatLists.clear()
+    this.discoveryProgress.clear()
+    this.quietPeers.clear()
     this.seedCount = 0
     this.roundTrips.clear()
     this.sweepAt = NEVER

@@ -7,7 +7,7 @@ import { publicGroups } from '../channels/channels.ts'
 import type { Claim, Device } from '../devices/device.ts'
 import { type Headers, type Hello, NO_HEADERS, type ZreMessage } from '../zre/zre.ts'
 import { AddressBook } from './address-book.ts'
-import { Backoff } from './dial-backoff.ts'
+import { DialBackoff } from './dial-backoff.ts'
 import type { ConnectionId, Link } from './link-state.ts'
 import { Liveness } from './liveness.ts'
 import type { Mailbox } from './mailbox.ts'
@@ -72,13 +72,13 @@ export type ExitCause =
 const NO_MEMBERSHIPS: ReadonlySet<string> = new Set()
 const NO_GROUPS: readonly string[] = Object.freeze([])
 
-/** The record of one peer. Only its own methods change it, except that Connections writes `link`, `inbound` and `named`. */
+/** The record of one peer. Only its own methods change it, except that ConnectionTable writes `link`, `inbound` and `named`. */
 export class PeerRecord {
   /** The endpoint instead of a uuid while a seed has not identified itself (harmony.md 8.1). */
   uuid: Uuid
   readonly source: Source
   readonly addressBook: AddressBook
-  readonly backoff = new Backoff()
+  readonly backoff = new DialBackoff()
   readonly liveness: Liveness
   readonly resumption = new Resumption()
   /** The messages that wait for it. */

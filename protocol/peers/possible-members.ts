@@ -3,7 +3,7 @@
 
 import { answersIn, isSecondHand } from './member-list-responder.ts'
 import type { Standing } from './members.ts'
-import type { Core } from './peer-machine-state.ts'
+import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 
 /** What a Sync knows besides the record of the node. */
@@ -20,14 +20,14 @@ export interface Evidence {
 
 /** @param standing what the witnesses say of the node. */
 export function mayBeMember(
-  core: Core,
+  state: PeerMachineState,
   peer: PeerRecord,
   standing: Standing | undefined,
   evidence: Evidence,
 ): boolean {
-  const { refusals, search, options, now } = core
+  const { refusals, discoveryProgress, options, now } = state
   const { isRepeat, hasList, isVouched } = evidence
-  if (peer.isSeed || standing === 'outside' || hasSaidNo(core, peer, evidence)) return false
+  if (peer.isSeed || standing === 'outside' || hasSaidNo(state, peer, evidence)) return false
   if (refusals.at(peer.endpoint, now) !== undefined) return false
 
   const isRequired = peer.source === 'manual' && !peer.met
@@ -36,7 +36,7 @@ export function mayBeMember(
   if (peer.heard || (peer.contact === 'greeted' && peer.named)) return true
 
   if (standing === 'unreachable') return false
-  if (isRepeat && search.unreached.about(peer.uuid).isIsolated) return false
+  if (isRepeat && discoveryProgress.unreached.about(peer.uuid).isIsolated) return false
   if (standing === 'entering') return true
 
   const isUntried = peer.unreachable === undefined && !peer.met
@@ -45,9 +45,13 @@ export function mayBeMember(
 }
 
 /** Whether the last HELLO of a node says that it is outside the group. */
-function hasSaidNo({ search }: Core, peer: PeerRecord, { group, isRepeat }: Evidence): boolean {
+function hasSaidNo(
+  { discoveryProgress }: PeerMachineState,
+  peer: PeerRecord,
+  { group, isRepeat }: Evidence,
+): boolean {
   if (group === '') return false
-  if (!peer.heard) return search.unreached.about(peer.uuid).groups?.has(group) === false
+  if (!peer.heard) return discoveryProgress.unreached.about(peer.uuid).groups?.has(group) === false
 
   // A connected Lyre node is about to enter, and a JOIN may wait behind its HELLO.
   const isEntering = peer.resumable && peer.inbound !== undefined

@@ -3,32 +3,32 @@
 
 import { measure, ping } from './outgoing-messages.ts'
 import { closePending } from './peer-cleanup.ts'
-import type { Core } from './peer-machine-state.ts'
+import type { PeerMachineState } from './peer-machine-state.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
 import { ANSWER_TIMEOUT_MS } from './probe-table.ts'
 
 /** Asks a peer for a sign of life, unless it is being probed already. @param cause why it exits if it does not answer. */
 export function startProbe(
-  core: Core,
+  state: PeerMachineState,
   peer: PeerRecord,
   cause: ExitCause,
   isReplaced = false,
 ): void {
-  const { probes } = core
+  const { probes } = state
   if (probes.isProbed(peer)) return
   if (peer.answers && (peer.resumable || (cause === 'link' && peer.named))) {
     // Use a ZMTP PING, which takes no sequence number, unlike a ZRE PING.
-    measure(core, peer)
-  } else if (!ping(core, peer) && !(peer.present && peer.resumable)) {
+    measure(state, peer)
+  } else if (!ping(state, peer) && !(peer.present && peer.resumable)) {
     return
   }
-  core.trace({ type: 'probe', uuid: peer.uuid, reason: cause })
-  expectAnswer(core, peer, { cause, ms: ANSWER_TIMEOUT_MS, isReplaced })
+  state.trace({ type: 'probe', uuid: peer.uuid, reason: cause })
+  expectAnswer(state, peer, { cause, ms: ANSWER_TIMEOUT_MS, isReplaced })
 }
 
 /** Gives a peer `ms` milliseconds to answer. The `newcomer` connection of an earlier probe stays pending. */
 export function expectAnswer(
-  core: Core,
+  state: PeerMachineState,
   peer: PeerRecord,
   {
     cause,
@@ -36,17 +36,17 @@ export function expectAnswer(
     isReplaced = false,
   }: { readonly cause: ExitCause; readonly ms: number; readonly isReplaced?: boolean },
 ): void {
-  const until = core.now + ms + peer.liveness.travelMs
-  const newcomer = core.probes.about(peer)?.newcomer
-  core.probes.open(peer, { cause, until, newcomer, isReplaced })
+  const until = state.now + ms + peer.liveness.travelMs
+  const newcomer = state.probes.about(peer)?.newcomer
+  state.probes.open(peer, { cause, until, newcomer, isReplaced })
 }
 
 /** A peer is still there. Another connection that claims to be it is closed. */
-export function handleAnswer(core: Core, peer: PeerRecord): void {
+export function handleAnswer(state: PeerMachineState, peer: PeerRecord): void {
   // Ignore the answer unless the connections in both directions are up.
   if (!peer.whole) return
-  const newcomer = core.probes.close(peer)?.newcomer
+  const newcomer = state.probes.close(peer)?.newcomer
   if (newcomer === undefined) return
-  core.count('second-connection')
-  closePending(core, newcomer, 'the peer it claims to be is alive')
+  state.count('second-connection')
+  closePending(state, newcomer, 'the peer it claims to be is alive')
 }

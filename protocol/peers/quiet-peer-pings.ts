@@ -5,7 +5,7 @@ import { FEW_PEERS } from './congestion-control.ts'
 import { isListed } from './indirect-heartbeats.ts'
 import { graceMs, isQuiet, quietMs, sweepIntervalMs } from './liveness.ts'
 import { measure } from './outgoing-messages.ts'
-import type { Core } from './peer-machine-state.ts'
+import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 import type { Renewal } from './quiet-peer-queue.ts'
 
@@ -15,71 +15,71 @@ const TRIAL_DIALS_MAX = 2
 const HOLD_STEPS = 2
 
 /** Plans the PINGs until the next check. @param quiet the present peers that have been quiet for a while. */
-export function planPings(core: Core, quiet: readonly PeerRecord[]): void {
-  const { now, options, suspects } = core
+export function planPings(state: PeerMachineState, quiet: readonly PeerRecord[]): void {
+  const { now, options, quietPeers } = state
   const holdMs = HOLD_STEPS * sweepIntervalMs(options)
   const silenceMs = ({ liveness }: PeerRecord) => liveness.silenceMs(options, now)
   // Count only long silences: a peer that is often busy for seconds says nothing about the network when it comes back.
-  suspects.handleAbsence(quiet, (peer) => silenceMs(peer) >= options.expiredTimeoutMs / 2, now)
+  quietPeers.handleAbsence(quiet, (peer) => silenceMs(peer) >= options.expiredTimeoutMs / 2, now)
   if (quiet.length === 0) {
-    suspects.handleSweep([], 'works', { now, holdMs })
+    quietPeers.handleSweep([], 'works', { now, holdMs })
     return
   }
-  const isRemote = (peer: PeerRecord) => core.isRemote(peer)
-  const waiting = quiet.filter((peer) => needsPing(core, peer))
-  for (const peer of waiting) if (!isRemote(peer)) measure(core, peer)
-  const remote = [...core.peers.values()].filter((peer) => peer.present && isRemote(peer))
+  const isRemote = (peer: PeerRecord) => state.isRemote(peer)
+  const waiting = quiet.filter((peer) => needsPing(state, peer))
+  for (const peer of waiting) if (!isRemote(peer)) measure(state, peer)
+  const remote = [...state.peers.values()].filter((peer) => peer.present && isRemote(peer))
   const lastAt = Math.max(...remote.map(({ liveness }) => liveness.lastAt))
   // Once we hear no peer, keep suspecting our own link even if expiry leaves only a few peers.
-  const isCrowd = remote.length > (suspects.isDeaf ? 0 : FEW_PEERS)
+  const isCrowd = remote.length > (quietPeers.isDeaf ? 0 : FEW_PEERS)
   const deafMs = isCrowd ? now - lastAt : 0
   const link =
     deafMs >= options.evasiveTimeoutMs ? 'cut' : deafMs >= quietMs(options) / 2 ? 'deaf' : 'works'
   // Sort the shortest silence last, so that it is pinged first: that peer may still answer before it becomes evasive.
   const queue = waiting.filter(isRemote).sort((one, other) => silenceMs(other) - silenceMs(one))
-  suspects.handleSweep(queue, link, { now, holdMs })
+  quietPeers.handleSweep(queue, link, { now, holdMs })
 }
 
 /** Pings the quiet peers whose time has come. */
-export function pingSuspects(core: Core): void {
-  const { suspects, now } = core
-  for (let peer = suspects.due(now); peer !== undefined; peer = suspects.due(now)) {
-    if (!needsPing(core, peer)) continue
-    suspects.handlePing(peer, now)
-    measure(core, peer)
+export function pingSuspects(state: PeerMachineState): void {
+  const { quietPeers, now } = state
+  for (let peer = quietPeers.due(now); peer !== undefined; peer = quietPeers.due(now)) {
+    if (!needsPing(state, peer)) continue
+    quietPeers.handlePing(peer, now)
+    measure(state, peer)
   }
 }
 
-function needsPing(core: Core, peer: PeerRecord): boolean {
-  const { options, now, confirmations } = core
+function needsPing(state: PeerMachineState, peer: PeerRecord): boolean {
+  const { options, now, confirmations } = state
   if (!peer.present || !peer.detectsDeadLinks || confirmations.requestTo(peer) !== undefined)
     return false
-  return isQuiet(peer.liveness.silenceMs(options, now), options) && !isListed(core, peer)
+  return isQuiet(peer.liveness.silenceMs(options, now), options) && !isListed(state, peer)
 }
 
 /** Plans new connections to the silent peers that have had their time to answer. */
-export function reconnectSilent(core: Core): void {
-  const { now, options, suspects, confirmations } = core
-  const silent = [...core.peers.values()].filter(
-    (peer) => peer.present && peer.resumable && isLate(core, peer),
+export function reconnectSilent(state: PeerMachineState): void {
+  const { now, options, quietPeers, confirmations } = state
+  const silent = [...state.peers.values()].filter(
+    (peer) => peer.present && peer.resumable && isLate(state, peer),
   )
   const isMany = silent.length > FEW_PEERS
-  const isBusy = (peer: PeerRecord) => !peer.isUp || suspects.renewalOf(peer) !== undefined
+  const isBusy = (peer: PeerRecord) => !peer.isUp || quietPeers.renewalOf(peer) !== undefined
   let count = isMany ? TRIAL_DIALS_MAX - silent.filter(isBusy).length : silent.length
   const hasWaited = (peer: PeerRecord) =>
     !peer.detectsDeadLinks ||
     now - (confirmations.requestTo(peer)?.at ?? now) >= sweepIntervalMs(options) / 2
   const candidates = silent.filter(
-    (peer) => !isBusy(peer) && hasWaited(peer) && !hasGrace(core, peer),
+    (peer) => !isBusy(peer) && hasWaited(peer) && !hasGrace(state, peer),
   )
   const waitedMs = (peer: PeerRecord) => now - (confirmations.requestTo(peer)?.at ?? now)
   for (const peer of candidates.sort((one, other) => waitedMs(other) - waitedMs(one))) {
-    if (count-- > 0) renew(core, peer, 'both', 'it does not answer')
+    if (count-- > 0) renew(state, peer, 'both', 'it does not answer')
   }
 }
 
 /** Whether a large message to or from a silent peer is in transit, and TCP may still complete it. */
-function hasGrace({ options, now, confirmations }: Core, peer: PeerRecord): boolean {
+function hasGrace({ options, now, confirmations }: PeerMachineState, peer: PeerRecord): boolean {
   const { liveness } = peer
   const { at = 0, progressAt = 0 } = confirmations.requestTo(peer) ?? {}
   const moreMs = graceMs(Math.max(progressAt - at, liveness.partMs), options)
@@ -87,52 +87,57 @@ function hasGrace({ options, now, confirmations }: Core, peer: PeerRecord): bool
 }
 
 /** Plans new connections to the peers that are alive but do not confirm what we write. */
-export function renewStalled(core: Core, stalled: readonly PeerRecord[]): void {
-  const { now, options, suspects } = core
+export function renewStalled(state: PeerMachineState, stalled: readonly PeerRecord[]): void {
+  const { now, options, quietPeers } = state
   // Do not renew while many connections are catching up: new ones would wait in the same network queue, and resend their messages.
   const isCatchingUp =
     stalled.length > FEW_PEERS &&
-    now - suspects.slowAnswerAt < HOLD_STEPS * sweepIntervalMs(options)
+    now - quietPeers.slowAnswerAt < HOLD_STEPS * sweepIntervalMs(options)
   for (const peer of stalled) {
-    const planned = suspects.renewalOf(peer)
+    const planned = quietPeers.renewalOf(peer)
     if (planned === undefined && !isCatchingUp)
-      renew(core, peer, 'stall', 'the peer does not confirm what we write')
-    else if (planned?.of === 'stall' && isCatchingUp) suspects.dropRenewal(peer)
+      renew(state, peer, 'stall', 'the peer does not confirm what we write')
+    else if (planned?.of === 'stall' && isCatchingUp) quietPeers.dropRenewal(peer)
   }
 }
 
 /** Whether a peer has been silent for so long that its connections may be dead without an error. */
-export function isLate({ options, now }: Core, { liveness }: PeerRecord): boolean {
+export function isLate({ options, now }: PeerMachineState, { liveness }: PeerRecord): boolean {
   return liveness.silenceMs(options, now) >= options.silentTimeoutMs + liveness.travelMs
 }
 
 /** Plans a new connection to a resumable peer. The old one stays open until the dial is due, because it may still answer. */
-export function renew(core: Core, peer: PeerRecord, of: Renewal['of'], reason: string): void {
-  if (core.suspects.renewalOf(peer)?.of === 'both') return
-  core.suspects.planRenewal(peer, { of, reason, at: core.now })
-  core.dials.retrySoon(peer)
+export function renew(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  of: Renewal['of'],
+  reason: string,
+): void {
+  if (state.quietPeers.renewalOf(peer)?.of === 'both') return
+  state.quietPeers.planRenewal(peer, { of, reason, at: state.now })
+  state.dials.retrySoon(peer)
 }
 
 /** Closes the old connection of a peer when its planned redial is due. @returns false if the redial is no longer needed. */
-export function closeForRenewal(core: Core, peer: PeerRecord): boolean {
-  const renewal = core.suspects.renewalOf(peer)
-  core.suspects.dropRenewal(peer)
+export function closeForRenewal(state: PeerMachineState, peer: PeerRecord): boolean {
+  const renewal = state.quietPeers.renewalOf(peer)
+  state.quietPeers.dropRenewal(peer)
   if (renewal === undefined) return false
   const { of, reason, at } = renewal
-  const progressAt = core.confirmations.requestTo(peer)?.progressAt ?? at
+  const progressAt = state.confirmations.requestTo(peer)?.progressAt ?? at
   if ((of === 'both' ? peer.liveness.lastAt : progressAt) > at) return false
   if (of === 'stall') {
-    core.count('stalled')
+    state.count('stalled')
     peer.liveness.handleStall()
   }
-  core.jams.handleStall(peer)
-  core.trace({ type: 'link-lost', uuid: peer.uuid, reason })
-  core.connections.closeOutbound(peer, reason)
-  if (of === 'probe') peer.addressBook.handleOutcome('unanswered', core.now)
+  state.stalledSessions.handleStall(peer)
+  state.trace({ type: 'link-lost', uuid: peer.uuid, reason })
+  state.connections.closeOutbound(peer, reason)
+  if (of === 'probe') peer.addressBook.handleOutcome('unanswered', state.now)
   if (of === 'both') {
-    core.probes.withdraw(peer)
-    core.connections.closeInbound(peer, reason)
-    peer.addressBook.handleSilence(core.now)
+    state.probes.withdraw(peer)
+    state.connections.closeInbound(peer, reason)
+    peer.addressBook.handleSilence(state.now)
   }
   return true
 }

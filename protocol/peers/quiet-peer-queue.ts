@@ -3,7 +3,7 @@
 // Spec: harmony.md 4.14 to 4.16 and 5.17.
 
 import { NEVER } from '../base/time.ts'
-import { FEW_PEERS, Pace, type Surroundings } from './congestion-control.ts'
+import { CongestionControl, FEW_PEERS, type Surroundings } from './congestion-control.ts'
 import type { PeerRecord } from './peer-record.ts'
 
 /** Why the connection to a peer is to be replaced. */
@@ -18,8 +18,8 @@ export interface Renewal {
 }
 
 /** The peers that a node suspects to be unreachable. */
-export class Suspects {
-  readonly #pace: Pace
+export class QuietPeerQueue {
+  readonly #congestionControl: CongestionControl
   /** The last one is pinged next. */
   #waiting: PeerRecord[] = []
   /** The peers with an unanswered PING, each with the time at which it was sent. */
@@ -36,7 +36,10 @@ export class Suspects {
   #slowAnswerAt = -NEVER
 
   constructor(surroundings: Surroundings) {
-    this.#pace = new Pace({ kind: 'usual', roundTripCount: 1, patienceMs: 50 }, surroundings)
+    this.#congestionControl = new CongestionControl(
+      { kind: 'usual', roundTripCount: 1, patienceMs: 50 },
+      surroundings,
+    )
   }
 
   /** When an overdue PING answer last arrived. */
@@ -105,7 +108,7 @@ export class Suspects {
   handlePing(peer: PeerRecord, now: number): void {
     this.#pinged.set(peer, now)
     this.#allowance--
-    this.#pace.handleBegin(now)
+    this.#congestionControl.handleBegin(now)
   }
 
   /** A peer has answered a PING, so our connection to it works. */
@@ -115,7 +118,7 @@ export class Suspects {
     if (isSlow) this.#slowAnswerAt = now
     if (pingedAt === undefined) return
     this.#pinged.delete(peer)
-    this.#pace.handleAnswer(pingedAt, now)
+    this.#congestionControl.handleAnswer(pingedAt, now)
     if (!this.#isCutOff && now >= this.#holdUntil) this.#allowance = NEVER
   }
 
@@ -135,7 +138,7 @@ export class Suspects {
   /** The link of a peer is gone. */
   remove(peer: PeerRecord, now: number): void {
     const pingedAt = this.#pinged.get(peer)
-    if (pingedAt !== undefined) this.#pace.handleEnd(pingedAt, now)
+    if (pingedAt !== undefined) this.#congestionControl.handleEnd(pingedAt, now)
     this.#pinged.delete(peer)
     this.#renewals.delete(peer)
   }
@@ -143,12 +146,12 @@ export class Suspects {
   /** When due() has the next peer. */
   pollTimeout(): number {
     if (this.#waiting.length === 0 || this.#allowance <= 0) return NEVER
-    return this.#pace.nextAt
+    return this.#congestionControl.nextAt
   }
 
   clear(): void {
     this.#waiting = []
-    this.#pace.clear()
+    this.#congestionControl.clear()
     this.#pinged.clear()
     this.#renewals.clear()
     this.#absent.clear()

@@ -36,7 +36,7 @@ export class Refusals {
   }
 
   /** A node at this endpoint sent a HELLO. It may be another one or have new settings, so it can be dialled once. */
-  excuse(endpoint: string): void {
+  allowDial(endpoint: string): void {
     const refusal = this.#refusals.get(endpoint)
     if (refusal !== undefined) refusal.until = 0
   }

@@ -11,7 +11,7 @@ const LONGEST_MS_MAX = 4_000
 const SLOW_MS = 50
 
 /** The recent round trips of all dials and PINGs of a node. */
-export class RoundTrips {
+export class RoundTripTimes {
   #longestMs = 0
   #longestAt = -NEVER
 

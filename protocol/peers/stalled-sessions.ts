@@ -31,7 +31,7 @@ interface Blockage {
 }
 
 /** The stalled sessions of one node. They are rare, so PeerRecord has no fields for them. */
-export class Jams {
+export class StalledSessions {
   readonly #out = new Map<PeerRecord, Blockage>()
   readonly #in = new Map<PeerRecord, Blockage>()
 

@@ -3,7 +3,7 @@
 // Spec: members.md 4.
 
 import { post } from './outgoing-messages.ts'
-import type { Core } from './peer-machine-state.ts'
+import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 
 /** The answers that one Sync awaits from one peer. */
@@ -22,15 +22,15 @@ const ROUNDS_MAX = 3
 
 /** The barriers of one Sync. */
 export class Barriers {
-  readonly #core: Core
+  readonly #state: PeerMachineState
   readonly #isKnown: (peer: PeerRecord) => boolean
   readonly #open = new Map<PeerRecord, Barrier>()
   /** The peers that have passed their barrier, each with the time at which it entered. */
   readonly #passed = new Map<PeerRecord, number>()
 
   /** @param isKnown whether the caller has the answers of a peer, so that one round is enough. */
-  constructor(core: Core, isKnown: (peer: PeerRecord) => boolean) {
-    this.#core = core
+  constructor(state: PeerMachineState, isKnown: (peer: PeerRecord) => boolean) {
+    this.#state = state
     this.#isKnown = isKnown
   }
 
@@ -72,6 +72,6 @@ export class Barriers {
   #ping(peer: PeerRecord, barrier: Barrier): void {
     const { pingCount, answerCount } = peer.mailbox
     if (pingCount >= barrier.pingCount || answerCount < pingCount) return
-    post(this.#core, peer, { type: 'ping', bytes: 0, holders: 0 })
+    post(this.#state, peer, { type: 'ping', bytes: 0, holders: 0 })
   }
 }

@@ -48,15 +48,15 @@ export class OwnValues {
   /**
    * @param isIn whether a peer is in a group now.
    * @param messageBytesMax the longest message that may be sent. It can lower the limit of all values.
-   * @param wishesOf the subscriptions of a peer now (values.md 4), or undefined if it wants all values.
+   * @param subscriptionsOf the subscriptions of a peer now (values.md 4), or undefined if it wants all values.
    */
   constructor(
     isIn: (uuid: Uuid, group: string) => boolean,
     messageBytesMax: number,
-    wishesOf: (uuid: Uuid) => ReadonlySet<string> | undefined = () => undefined,
+    subscriptionsOf: (uuid: Uuid) => ReadonlySet<string> | undefined = () => undefined,
   ) {
     this.#isIn = isIn
-    this.#subscriptionsOf = wishesOf
+    this.#subscriptionsOf = subscriptionsOf
     this.#bytesMax = Math.max(
       0,
       Math.min(VALUES_BYTES_MAX, messageBytesMax - VALUES_OVERHEAD_BYTES),
@@ -124,11 +124,16 @@ export class OwnValues {
   }
 
   /** A peer made or withdrew a subscription. */
-  handleWishes(uuid: Uuid): void {
+  handleSubscriptions(uuid: Uuid): void {
     const reader = this.#readers.get(uuid)
     if (reader === undefined) return
     for (const key of this.#values.keys())
       if (!reader.held.has(key)) this.#markChanged(uuid, reader, key)
+  }
+
+  /** @deprecated Use `handleSubscriptions()`. */
+  handleWishes(uuid: Uuid): void {
+    this.handleSubscriptions(uuid)
   }
 
   /**

@@ -4,7 +4,7 @@
 import type { Writer } from '../base/bytes.ts'
 import { concatenate, NO_BYTES } from '../base/bytes.ts'
 import { COMMAND, LONG, LONG_HEADER_BYTES, MORE, SHORT_HEADER_BYTES } from './frame-reader.ts'
-import { KeptFrames } from './resend-buffer.ts'
+import { ResendBuffer } from './resend-buffer.ts'
 
 /** Bodies up to this size are copied behind their header, so that many small frames leave in one write (docs/adr/0003). */
 export const COPY_BYTES_MAX = 4_096
@@ -52,11 +52,11 @@ export class FrameWriter {
   /** Bytes of the commands after the last message. They need no confirmation. */
   #commandBytes = 0
   /** Everything that was written since the last confirmation. Undefined if nothing has to be kept. */
-  #kept: KeptFrames | undefined
+  #resendBuffer: ResendBuffer | undefined
 
   /** @param keeps whether everything that is written is kept until confirm(). */
   constructor(keeps = false) {
-    this.#kept = keeps ? new KeptFrames() : undefined
+    this.#resendBuffer = keeps ? new ResendBuffer() : undefined
   }
 
   /** Whether the writer can be freed: nothing waits, all chunks are free, all messages are confirmed, and little was written last. */
@@ -67,28 +67,28 @@ export class FrameWriter {
 
   /** Whether no message that poll() returned has to be kept. */
   get #isConfirmed(): boolean {
-    return (this.#kept?.unconfirmedBytes ?? 0) <= this.#commandBytes
+    return (this.#resendBuffer?.unconfirmedBytes ?? 0) <= this.#commandBytes
   }
 
   /** From now on, everything that is written is kept until confirm(). */
   keep(): void {
-    this.#kept ??= new KeptFrames()
+    this.#resendBuffer ??= new ResendBuffer()
   }
 
   /** How many bytes were queued since keep(). */
   get position(): number {
-    return (this.#kept?.position ?? 0) + this.#size
+    return (this.#resendBuffer?.position ?? 0) + this.#size
   }
 
   /** Bytes that poll() returned and that are still kept. */
   get keptBytes(): number {
-    return this.#kept?.bytes ?? 0
+    return this.#resendBuffer?.bytes ?? 0
   }
 
   /** The other side has everything up to a position. */
   confirm(position: number): void {
-    if (this.#kept === undefined) return
-    for (const chunk of this.#kept.confirm(position)) reuse(chunk)
+    if (this.#resendBuffer === undefined) return
+    for (const chunk of this.#resendBuffer.confirm(position)) reuse(chunk)
     if (this.#size > 0 || !this.#isConfirmed) return
     this.#leaveChunk()
     this.#shrink()
@@ -98,7 +98,7 @@ export class FrameWriter {
   keptMessages(): Iterable<Uint8Array[]> {
     // Messages that are still queued are not confirmed either.
     while (this.poll() !== undefined);
-    return this.#kept?.messages() ?? []
+    return this.#resendBuffer?.messages() ?? []
   }
 
   /** Bytes that wait for poll(). */
@@ -188,7 +188,7 @@ export class FrameWriter {
       // Usually there is one part, which needs no list.
       if (this.#end > this.#start) {
         const part = this.#take()
-        this.#kept?.add(part)
+        this.#resendBuffer?.add(part)
         return part
       }
       this.#parts = NOTHING
@@ -198,7 +198,7 @@ export class FrameWriter {
     const part = this.#parts[this.#partIndex] as Uint8Array
     this.#parts[this.#partIndex++] = NO_BYTES
     this.#size -= part.length
-    this.#kept?.add(part)
+    this.#resendBuffer?.add(part)
     if (this.#partIndex >= WRITTEN_PARTS_MAX && 2 * this.#partIndex >= this.#parts.length) {
       this.#parts.splice(0, this.#partIndex)
       this.#partIndex = 0
@@ -213,7 +213,7 @@ export class FrameWriter {
    */
   release(isTaken: boolean): void {
     // A chunk that is retained for resending stays in use, and later frames are appended to it.
-    if (this.#kept === undefined) this.#leaveChunk()
+    if (this.#resendBuffer === undefined) this.#leaveChunk()
     this.#lentCount = this.#lent.length
     if (isTaken) this.drained()
     // Do not shrink the chunk size while messages are unconfirmed, so that many small writes share few chunks.
@@ -268,8 +268,8 @@ export class FrameWriter {
   #lend(): void {
     const { length } = this.#chunk
     if (length !== CHUNK_BYTES_MIN && length !== CHUNK_BYTES_MAX) return
-    if (this.#kept !== undefined) {
-      this.#kept.addChunk(this.#chunk, this.position)
+    if (this.#resendBuffer !== undefined) {
+      this.#resendBuffer.addChunk(this.#chunk, this.position)
       return
     }
     if (this.#lent === NOTHING) this.#lent = [this.#chunk]

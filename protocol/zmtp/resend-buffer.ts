@@ -17,7 +17,7 @@ import {
 const GAPS_MAX = 1_024
 
 /** Everything that was written since the last confirmation. */
-export class KeptFrames {
+export class ResendBuffer {
   /** Everything that was written, in order. Confirmed parts are empty until they are removed. */
   readonly #parts: Uint8Array[] = []
   /** The index of the first part that is kept. */

@@ -276,9 +276,14 @@ export class ZmtpConnection {
   }
 
   /** Restarts the deadline, because the owner did not run and could not read what arrived (zmtp.md 5.4). */
-  excuse(now: number): void {
+  restartDeadline(now: number): void {
     if (this.#deadline !== undefined)
       this.#deadline = now + (this.#ttlMs ?? this.#limits.handshakeTimeoutMs)
+  }
+
+  /** @deprecated Use `restartDeadline()`. */
+  excuse(now: number): void {
+    this.restartDeadline(now)
   }
 
   /** Closes the connection if the handshake is late, or if nothing arrived within the TTL of the other side. */

@@ -13,8 +13,8 @@ import type { Finding, Report } from './findings.ts'
 import { LogChecks } from './log-checks.ts'
 import { MessageTracer } from './message-tracer.ts'
 import { ProblemChecks } from './problem-report-checks.ts'
-import { Troubles } from './recent-faults.ts'
-import { Journal, nameOf } from './recent-history.ts'
+import { RecentFaults } from './recent-faults.ts'
+import { nameOf, RecentHistory } from './recent-history.ts'
 import { LimitChecks } from './resource-checks.ts'
 import { type Conditions, SessionChecks } from './session-checks.ts'
 import { SyncedChecks } from './synced-checks.ts'
@@ -49,7 +49,7 @@ export class Checker {
   readonly findings: Finding[] = []
   readonly #simulation: Simulation
   readonly #nodes: CheckedNodes
-  readonly #journal: Journal
+  readonly #recentHistory: RecentHistory
   readonly #sessions: SessionChecks
   readonly #messages: MessageChecks
   readonly #limits: LimitChecks
@@ -60,8 +60,8 @@ export class Checker {
 
   constructor(simulation: Simulation, { trace, ...options }: CheckerOptions) {
     const nodes = new CheckedNodes(simulation, options.networks)
-    const troubles = new Troubles(simulation, options)
-    const run = { clock: simulation, nodes, troubles }
+    const recentFaults = new RecentFaults(simulation, options)
+    const run = { clock: simulation, nodes, recentFaults }
     const report: Report = (invariant, about) => this.#find(invariant, about)
 
     const conditions = conditionsOf(options)
@@ -73,7 +73,7 @@ export class Checker {
 
     this.#simulation = simulation
     this.#nodes = nodes
-    this.#journal = new Journal(trace)
+    this.#recentHistory = new RecentHistory(trace)
     this.#sessions = sessions
     this.#messages = messages
     this.#limits = limits
@@ -81,25 +81,26 @@ export class Checker {
     this.#logs = new LogChecks(simulation, nodes, conditions, report)
     this.#synced = new SyncedChecks(run, conditions, report)
 
-    simulation.observe(this.#journal)
-    if (trace !== undefined) simulation.observe(new MessageTracer(this.#journal))
+    simulation.observe(this.#recentHistory)
+    if (trace !== undefined) simulation.observe(new MessageTracer(this.#recentHistory))
     // Only runs with a sealed network need this observer, which scans every byte.
     const networks = [...(options.networks?.values() ?? [])]
     if (networks.some(({ keys }) => keys.length > 0)) simulation.observe(seals.observer())
 
     simulation.observe({
       fault: ({ fault }) => {
-        troubles.fault(fault)
+        recentFaults.fault(fault)
         nodes.fault(fault)
       },
       connection: (record) => {
-        troubles.connection(record)
+        recentFaults.connection(record)
         limits.connection(record)
       },
       action: ({ node: simulated, action }) => {
         const node = nodes.get(simulated)
         if (node === undefined) return
-        if (action.type === 'start' || action.type === 'stop') troubles.add(action.type, simulated)
+        if (action.type === 'start' || action.type === 'stop')
+          recentFaults.add(action.type, simulated)
         messages.action(node, action)
         nodes.action(node, action)
       },
@@ -190,7 +191,7 @@ export class Checker {
       machines: nodes.map(({ machine }) => machine),
       expected,
       seen,
-      chain: this.#journal.chain(nodes),
+      chain: this.#recentHistory.chain(nodes),
     })
   }
 }

@@ -9,7 +9,7 @@ import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
 import type { CheckedNode, CheckedNodes, KnownPeer } from './checked-nodes.ts'
 import type { Report } from './findings.ts'
-import type { Troubles } from './recent-faults.ts'
+import type { RecentFaults } from './recent-faults.ts'
 import type { Conditions } from './session-checks.ts'
 
 /** A whisper, or the copy of a shout for one receiver. */
@@ -73,7 +73,7 @@ const NO_COUNTS: SettledCounts = { sent: 0, confirmed: 0, lost: 0, dropped: 0 }
 export class MessageChecks {
   readonly #clock: { readonly now: number }
   readonly #nodes: CheckedNodes
-  readonly #troubles: Troubles
+  readonly #recentFaults: RecentFaults
   readonly #conditions: Conditions
   readonly #report: Report
   /** By the uuid of the sender, then that of the receiver. */
@@ -86,14 +86,14 @@ export class MessageChecks {
     run: {
       readonly clock: { readonly now: number }
       readonly nodes: CheckedNodes
-      readonly troubles: Troubles
+      readonly recentFaults: RecentFaults
     },
     conditions: Conditions,
     report: Report,
   ) {
     this.#clock = run.clock
     this.#nodes = run.nodes
-    this.#troubles = run.troubles
+    this.#recentFaults = run.recentFaults
     this.#conditions = conditions
     this.#report = report
   }
@@ -254,7 +254,7 @@ export class MessageChecks {
     const enteredAt = node.sessions.get(sender.uuid)?.at ?? at
     if (enteredAt >= at) return
     const since = at - AFTERMATH_MS
-    if (this.#troubles.has([node.simulated, sender.simulated], since)) return
+    if (this.#recentFaults.has([node.simulated, sender.simulated], since)) return
     const seen = `${Math.round(tookMs)} ms`
     const expected = `a message within ${Math.round(limitMs)} ms`
     this.#report('I15', { node, peer: sender, expected, seen })

@@ -12,7 +12,7 @@ import type {
   SimulatedNode,
 } from '../world/history.ts'
 import { carriesValues } from '../world/live-value-filter.ts'
-import type { Journal } from './recent-history.ts'
+import type { RecentHistory } from './recent-history.ts'
 
 const GREETING_BYTES = 64
 const MORE = 1
@@ -38,13 +38,13 @@ interface TracedConnection {
 
 /** Observes the connections of a run. */
 export class MessageTracer implements HistoryObserver {
-  readonly #journal: Journal
+  readonly #recentHistory: RecentHistory
   readonly #connections = new Map<number, TracedConnection>()
   /** Connections to these endpoints of collectors carry logs. */
   readonly #logEndpoints = new Set<string>()
 
-  constructor(journal: Journal) {
-    this.#journal = journal
+  constructor(recentHistory: RecentHistory) {
+    this.#recentHistory = recentHistory
   }
 
   fault({ fault }: FaultRecord): void {
@@ -90,7 +90,7 @@ export class MessageTracer implements HistoryObserver {
     message: ZreMessage | undefined,
   ): void {
     const { at, sender, receiver } = record
-    const cause = this.#journal.causeOf(sender, at)
+    const cause = this.#recentHistory.causeOf(sender, at)
     const id = this.#add('written', record, { node: sender, peer: receiver, message, cause })
     inFlight.push({ message, endsAt: reader.readBytes, id })
   }
@@ -117,7 +117,7 @@ export class MessageTracer implements HistoryObserver {
     const group = message !== undefined && 'group' in message ? ` ${message.group}` : ''
     const { type = 'noise', sequence = -1 } = message ?? {}
     const command = message !== undefined && carriesValues(message) ? 'value' : type
-    return this.#journal.add({
+    return this.#recentHistory.add({
       at,
       kind,
       ...rest,

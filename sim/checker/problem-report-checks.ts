@@ -6,7 +6,7 @@ import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import type { CheckedNode, CheckedNodes } from './checked-nodes.ts'
 import type { MessageChecks } from './delivery-checks.ts'
 import type { Report } from './findings.ts'
-import type { Troubles } from './recent-faults.ts'
+import type { RecentFaults } from './recent-faults.ts'
 import type { Conditions } from './session-checks.ts'
 
 /** A session that stalls this long must be reported. Twice what the guide promises, because other faults delay the detection. */
@@ -20,7 +20,7 @@ const OF_STRANGERS = ['outsider', 'other-key', 'open-neighbours', 'curve-neighbo
 export class ProblemChecks {
   readonly #clock: { readonly now: number }
   readonly #nodes: CheckedNodes
-  readonly #troubles: Troubles
+  readonly #recentFaults: RecentFaults
   readonly #conditions: Conditions
   readonly #report: Report
 
@@ -28,14 +28,14 @@ export class ProblemChecks {
     run: {
       readonly clock: { readonly now: number }
       readonly nodes: CheckedNodes
-      readonly troubles: Troubles
+      readonly recentFaults: RecentFaults
     },
     conditions: Conditions,
     report: Report,
   ) {
     this.#clock = run.clock
     this.#nodes = run.nodes
-    this.#troubles = run.troubles
+    this.#recentFaults = run.recentFaults
     this.#conditions = conditions
     this.#report = report
   }
@@ -46,7 +46,7 @@ export class ProblemChecks {
     if (this.#conditions.isSlow || this.#nodes.isHostile) return
     const since = this.#clock.now - AFTERMATH_MS
     for (const peer of this.#stuckPeersOf(node)) {
-      if (this.#troubles.has([node.simulated, peer.simulated], since)) continue
+      if (this.#recentFaults.has([node.simulated, peer.simulated], since)) continue
       this.#report('I23', { node, peer, expected: 'no problem without a fault', seen: event.text })
     }
   }
@@ -56,7 +56,7 @@ export class ProblemChecks {
     if (this.#conditions.isSlow || this.#nodes.isHostile) return
     const since = this.#clock.now - STUCK_MS
     for (const [sender, receiver] of messages.stalledPairs(since)) {
-      if (this.#troubles.wasPaused([sender.simulated, receiver.simulated], since)) continue
+      if (this.#recentFaults.wasPaused([sender.simulated, receiver.simulated], since)) continue
       for (const [node, peer] of [
         [sender, receiver],
         [receiver, sender],

@@ -1,4 +1,4 @@
-// Remembers recent faults and other disturbances (troubles) by machine, so that checks can ask whether one explains what happened between
+// Remembers recent faults and other disturbances by machine, so that checks can ask whether one explains what happened between
 // two nodes.
 
 import type { ConnectionRecord, Fault, SimulatedNode } from '../world/history.ts'
@@ -6,7 +6,7 @@ import type { LinkSettings } from '../world/links.ts'
 import type { MachineSettings } from '../world/machine-settings-and-clock.ts'
 
 /** Events that can separate two nodes. */
-export type TroubleKind =
+export type DisturbanceKind =
   | 'start'
   | 'stop'
   | 'crash'
@@ -23,9 +23,9 @@ export type TroubleKind =
   | 'overflow'
   | 'impostor'
 
-/** One trouble, from its beginning to its end. */
-export interface Trouble {
-  readonly kind: TroubleKind
+/** One disturbance, from its beginning to its end. */
+export interface Disturbance {
+  readonly kind: DisturbanceKind
   readonly from: number
   /** Infinity while it lasts. */
   until: number
@@ -33,24 +33,24 @@ export interface Trouble {
 
 /** A fault shorter than this may interrupt a session, but does not end it. */
 const SHORT_MS = 10_000
-/** How long troubles are remembered. */
+/** How long disturbances are remembered. */
 const KEPT_MS = 150_000
 /** The key that stands for the whole network, in place of a machine name. */
 const EVERYWHERE = ''
 
-interface PartitionTrouble extends Trouble {
+interface PartitionDisturbance extends Disturbance {
   readonly names: readonly (readonly string[])[]
   /** The side of each machine. */
   readonly sides: ReadonlyMap<string, number>
 }
 
-/** Collects the troubles of a run. */
-export class Troubles {
+/** Collects the disturbances of a run. */
+export class RecentFaults {
   readonly #clock: { readonly now: number }
   /** By the name of a machine, or of a pair of machines. */
-  readonly #byPlace = new Map<string, Trouble[]>()
+  readonly #byPlace = new Map<string, Disturbance[]>()
   readonly #hasWifi: boolean
-  #partitions: PartitionTrouble[] = []
+  #partitions: PartitionDisturbance[] = []
 
   constructor(
     clock: { readonly now: number },
@@ -60,8 +60,8 @@ export class Troubles {
     this.#hasWifi = hasWifi
   }
 
-  /** Records a trouble of one node, or between two. */
-  add(kind: TroubleKind, node: SimulatedNode, other?: SimulatedNode): void {
+  /** Records a disturbance of one node, or between two. */
+  add(kind: DisturbanceKind, node: SimulatedNode, other?: SimulatedNode): void {
     this.#add(kind, other === undefined ? node.machine : pairOf(node.machine, other.machine))
   }
 
@@ -139,18 +139,18 @@ export class Troubles {
   }
 
   /**
-   * Whether either node, or the network between them, had any trouble since `since`.
-   * @param except kinds of trouble to ignore if they lasted less than SHORT_MS.
+   * Whether either node, or the network between them, had any disturbance since `since`.
+   * @param except kinds of disturbance to ignore if they lasted less than SHORT_MS.
    */
   has(
     [node, other]: readonly [SimulatedNode, SimulatedNode],
     since: number,
-    ...except: readonly TroubleKind[]
+    ...except: readonly DisturbanceKind[]
   ): boolean {
     const [one, two] = [node.machine, other.machine]
-    const counts = (trouble: Trouble) => {
-      const isShort = trouble.until - trouble.from < SHORT_MS
-      return effectEndOf(trouble) >= since && !(isShort && except.includes(trouble.kind))
+    const counts = (disturbance: Disturbance) => {
+      const isShort = disturbance.until - disturbance.from < SHORT_MS
+      return effectEndOf(disturbance) >= since && !(isShort && except.includes(disturbance.kind))
     }
     return (
       [one, two, pairOf(one, two), EVERYWHERE].some((place) =>
@@ -161,30 +161,31 @@ export class Troubles {
 
   /** Whether one of some nodes was paused since `since`. */
   wasPaused(nodes: readonly SimulatedNode[], since: number): boolean {
-    const counts = ({ kind, until }: Trouble) => kind === 'pause' && until >= since
+    const counts = ({ kind, until }: Disturbance) => kind === 'pause' && until >= since
     return nodes.some(({ machine }) => this.#byPlace.get(machine)?.some(counts))
   }
 
-  #add(kind: TroubleKind, place: string, until = this.#clock.now): void {
-    let troubles = this.#byPlace.get(place)
-    if (troubles === undefined) {
-      troubles = []
-      this.#byPlace.set(place, troubles)
+  #add(kind: DisturbanceKind, place: string, until = this.#clock.now): void {
+    let disturbances = this.#byPlace.get(place)
+    if (disturbances === undefined) {
+      disturbances = []
+      this.#byPlace.set(place, disturbances)
     }
-    const newest = troubles.at(-1)
+    const newest = disturbances.at(-1)
     if (newest?.kind === kind && newest.until >= this.#clock.now) {
       newest.until = Math.max(newest.until, until)
       return
     }
     const oldAt = this.#clock.now - KEPT_MS
-    while (troubles.length > 0 && (troubles[0] as Trouble).until < oldAt) troubles.shift()
-    troubles.push({ kind, from: this.#clock.now, until })
+    while (disturbances.length > 0 && (disturbances[0] as Disturbance).until < oldAt)
+      disturbances.shift()
+    disturbances.push({ kind, from: this.#clock.now, until })
   }
 
-  #end(kind: TroubleKind, place: string): void {
-    for (const trouble of this.#byPlace.get(place) ?? []) {
-      const lasts = trouble.until === Number.POSITIVE_INFINITY
-      if (trouble.kind === kind && lasts) trouble.until = this.#clock.now
+  #end(kind: DisturbanceKind, place: string): void {
+    for (const disturbance of this.#byPlace.get(place) ?? []) {
+      const lasts = disturbance.until === Number.POSITIVE_INFINITY
+      if (disturbance.kind === kind && lasts) disturbance.until = this.#clock.now
     }
   }
 
@@ -198,7 +199,7 @@ export class Troubles {
 }
 
 /** TCP backs off exponentially, so connections may need as long to recover as they were interrupted. */
-function effectEndOf({ from, until }: Trouble): number {
+function effectEndOf({ from, until }: Disturbance): number {
   return until + (until - from)
 }
 
@@ -207,7 +208,7 @@ function pairOf(one: string, other: string): string {
 }
 
 /** Whether a partition separates two machines. Unlisted machines form the second side if it lists only one, and otherwise reach all. */
-function isSplit({ names, sides }: PartitionTrouble, one: string, other: string): boolean {
+function isSplit({ names, sides }: PartitionDisturbance, one: string, other: string): boolean {
   const [side, otherSide] = [sides.get(one), sides.get(other)]
   if (names.length > 1 && (side === undefined || otherSide === undefined)) return false
   return side !== otherSide

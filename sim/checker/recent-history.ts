@@ -17,7 +17,7 @@ const CAUSES_MAX = 24
 const CONTEXT_MAX = 40
 
 /** An action, event or fault at one node. Its text is only created for a finding or a trace. */
-export interface JournalRecord {
+export interface RecentRecord {
   readonly at: number
   readonly kind: string
   readonly node: SimulatedNode | undefined
@@ -30,9 +30,9 @@ export interface JournalRecord {
 }
 
 /** Records the history of a run, numbered from 1. */
-export class Journal implements HistoryObserver {
+export class RecentHistory implements HistoryObserver {
   readonly #write: ((line: string) => void) | undefined
-  readonly #records: (JournalRecord | undefined)[] = new Array(RECORDS_MAX)
+  readonly #records: (RecentRecord | undefined)[] = new Array(RECORDS_MAX)
   readonly #byUuid = new Map<Uuid, SimulatedNode>()
   /** The number of the newest record of each node, by its index. */
   readonly #newest: number[] = []
@@ -72,7 +72,7 @@ export class Journal implements HistoryObserver {
   }
 
   /** @returns the number of the record. */
-  add(record: JournalRecord): number {
+  add(record: RecentRecord): number {
     const id = ++this.#count
     this.#records[id & (RECORDS_MAX - 1)] = record
     if (record.node !== undefined) this.#newest[record.node.index] = id
@@ -88,7 +88,7 @@ export class Journal implements HistoryObserver {
 
   /** The history for a finding, newest first: the latest record about these nodes, its causes, and then other records about them. */
   chain(nodes: readonly SimulatedNode[]): ChainRecord[] {
-    const isTheirs = ({ node, peer }: JournalRecord) =>
+    const isTheirs = ({ node, peer }: RecentRecord) =>
       node !== undefined &&
       nodes.includes(node) &&
       (peer === undefined || nodes.length === 1 || nodes.includes(peer))
@@ -116,7 +116,7 @@ export class Journal implements HistoryObserver {
     }
   }
 
-  #get(id: number): JournalRecord | undefined {
+  #get(id: number): RecentRecord | undefined {
     return id > this.#count - RECORDS_MAX ? this.#records[id & (RECORDS_MAX - 1)] : undefined
   }
 }
@@ -126,13 +126,13 @@ function subjectOf({ group, key }: { type: string; group?: string; key?: string 
   return group ?? key ?? ''
 }
 
-function chainRecordOf(id: number, record: JournalRecord): ChainRecord {
+function chainRecordOf(id: number, record: RecentRecord): ChainRecord {
   const { at, kind, node, peer, command, sequence, detail, cause } = record
   const parts = [kind, nameOf(node), nameOf(peer), command, sequence && `seq ${sequence}`, detail]
   return { id, at, text: parts.filter((part) => part).join(' '), cause }
 }
 
-function jsonOf(id: number, record: JournalRecord): object {
+function jsonOf(id: number, record: RecentRecord): object {
   const { at, kind, node, peer, command, sequence, detail, cause } = record
   const [one, other] = [nameOf(node), nameOf(peer)]
   return {

@@ -10,7 +10,7 @@ import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import type { CheckedNode, CheckedNodes, KnownPeer } from './checked-nodes.ts'
 import { orderBrokenBy } from './event-order.ts'
 import type { Report } from './findings.ts'
-import type { TroubleKind, Troubles } from './recent-faults.ts'
+import type { DisturbanceKind, RecentFaults } from './recent-faults.ts'
 
 /** The default of `expiredTimeoutMs`. */
 const EXPIRED_MS = 30_000
@@ -50,7 +50,7 @@ type EventAboutPeer = Exclude<LyreEvent, { readonly type: 'stop' | 'warning' }>
 export class SessionChecks {
   readonly #clock: { readonly now: number }
   readonly #nodes: CheckedNodes
-  readonly #troubles: Troubles
+  readonly #recentFaults: RecentFaults
   readonly #messages: Traffic
   readonly #conditions: Conditions
   readonly #report: Report
@@ -59,7 +59,7 @@ export class SessionChecks {
     run: {
       readonly clock: { readonly now: number }
       readonly nodes: CheckedNodes
-      readonly troubles: Troubles
+      readonly recentFaults: RecentFaults
       readonly messages: Traffic
     },
     conditions: Conditions,
@@ -67,7 +67,7 @@ export class SessionChecks {
   ) {
     this.#clock = run.clock
     this.#nodes = run.nodes
-    this.#troubles = run.troubles
+    this.#recentFaults = run.recentFaults
     this.#messages = run.messages
     this.#conditions = conditions
     this.#report = report
@@ -108,7 +108,7 @@ export class SessionChecks {
     const claimed = isEarlier ? { ...headers, [INCARNATION_HEADER]: count } : headers
     if (name === lyre.name && isSame(claimed, lyre.headers)) return false
     if (this.#nodes.isExposed(node)) {
-      this.#troubles.add('impostor', node.simulated, peer.simulated)
+      this.#recentFaults.add('impostor', node.simulated, peer.simulated)
       return true
     }
     const expected = JSON.stringify([lyre.name, lyre.headers])
@@ -123,7 +123,7 @@ export class SessionChecks {
     const limitMs = NOTICED_MS + 3 * travelMs + DIAL_MS * Math.max(0, nodeCount - 30)
     const tookMs = this.#clock.now - startedAt
     if (tookMs <= limitMs) return
-    if (this.#isTroubled(node, peer, startedAt - AFTERMATH_MS, 'start')) return
+    if (this.#isDisturbed(node, peer, startedAt - AFTERMATH_MS, 'start')) return
     const seen = `${Math.round(tookMs)} ms`
     this.#report('I11', { node, peer, expected: `enter within ${Math.round(limitMs)} ms`, seen })
   }
@@ -147,7 +147,7 @@ export class SessionChecks {
     }
 
     if (cause === 'limit' && this.#conditions.hasShortQueues) {
-      this.#troubles.add('overflow', node.simulated, peer.simulated)
+      this.#recentFaults.add('overflow', node.simulated, peer.simulated)
     }
     const isBreach = cause === 'sequence' || cause === 'refused'
     if (isBreach || !this.#explainsExit(node, peer)) {
@@ -159,7 +159,7 @@ export class SessionChecks {
     if (!hasStopped || session.at > peer.stoppingAt - NOTICED_MS) return
     const isLate = this.#clock.now > peer.endedAt + NOTICED_MS + 3 * this.#conditions.travelMs
     if (cause === 'goodbye' && (peer.state === 'stopping' || !isLate)) return
-    if (this.#isTroubled(node, peer, peer.stoppingAt - AFTERMATH_MS, 'start', 'stop')) return
+    if (this.#isDisturbed(node, peer, peer.stoppingAt - AFTERMATH_MS, 'start', 'stop')) return
     // The goodbye waits behind earlier messages, and is dropped with them when `lingerMs` is over.
     if (this.#messages.isCrawling(peer, node)) return
     this.#report('I17', { node, peer, expected: 'cause goodbye, soon after stop()', seen })
@@ -170,7 +170,7 @@ export class SessionChecks {
     const tookMs = this.#clock.now - Math.max(peer.endedAt, at)
     const limitMs = EXPIRED_MS + NOTICED_MS
     if (tookMs <= limitMs) return
-    if (this.#isTroubled(node, peer, peer.endedAt, 'crash')) return
+    if (this.#isDisturbed(node, peer, peer.endedAt, 'crash')) return
     const seen = `${Math.round(tookMs)} ms`
     this.#report('I10', { node, peer, expected: `an exit within ${limitMs} ms of a crash`, seen })
   }
@@ -179,7 +179,7 @@ export class SessionChecks {
    * Whether a fault explains that one node lost the other. Any recent fault does. To be stricter, exclude kinds of faults here.
    */
   #explains(node: CheckedNode, peer: CheckedNode): boolean {
-    return this.#isTroubled(node, peer, this.#clock.now - AFTERMATH_MS)
+    return this.#isDisturbed(node, peer, this.#clock.now - AFTERMATH_MS)
   }
 
   /**
@@ -188,18 +188,25 @@ export class SessionChecks {
    */
   #explainsExit(node: CheckedNode, peer: CheckedNode): boolean {
     const since = this.#clock.now - AFTERMATH_MS
-    const harmless: TroubleKind[] = ['reset', 'loss', 'stall', 'partition', 'unplugged', 'pause']
+    const harmless: DisturbanceKind[] = [
+      'reset',
+      'loss',
+      'stall',
+      'partition',
+      'unplugged',
+      'pause',
+    ]
     if (!this.#conditions.losesBeacons) harmless.push('move')
-    return this.#isTroubled(node, peer, since, ...harmless)
+    return this.#isDisturbed(node, peer, since, ...harmless)
   }
 
-  #isTroubled(
+  #isDisturbed(
     node: CheckedNode,
     peer: CheckedNode,
     since: number,
-    ...except: readonly TroubleKind[]
+    ...except: readonly DisturbanceKind[]
   ): boolean {
-    return this.#troubles.has([node.simulated, peer.simulated], since, ...except)
+    return this.#recentFaults.has([node.simulated, peer.simulated], since, ...except)
   }
 
   // After the calm.

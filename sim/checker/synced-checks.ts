@@ -3,7 +3,7 @@
 import type { Synced } from '../../protocol/peers/member-sync.ts'
 import type { CheckedNode, CheckedNodes } from './checked-nodes.ts'
 import type { Report } from './findings.ts'
-import type { Troubles } from './recent-faults.ts'
+import type { RecentFaults } from './recent-faults.ts'
 import type { Conditions } from './session-checks.ts'
 
 /** The longest time that synced() waits, plus a margin for its last step on a slow clock. */
@@ -17,7 +17,7 @@ const ESTABLISHED_MS = 5_000
 export class SyncedChecks {
   readonly #clock: { readonly now: number }
   readonly #nodes: CheckedNodes
-  readonly #troubles: Troubles
+  readonly #recentFaults: RecentFaults
   readonly #conditions: Conditions
   readonly #report: Report
 
@@ -25,14 +25,14 @@ export class SyncedChecks {
     run: {
       readonly clock: { readonly now: number }
       readonly nodes: CheckedNodes
-      readonly troubles: Troubles
+      readonly recentFaults: RecentFaults
     },
     conditions: Conditions,
     report: Report,
   ) {
     this.#clock = run.clock
     this.#nodes = run.nodes
-    this.#troubles = run.troubles
+    this.#recentFaults = run.recentFaults
     this.#conditions = conditions
     this.#report = report
   }
@@ -40,7 +40,7 @@ export class SyncedChecks {
   /** Checks the result of a call of synced() that began at `begunAt`. */
   check(node: CheckedNode, { isComplete, missing }: Synced, begunAt: number): void {
     const tookMs = Math.round(this.#clock.now - begunAt)
-    if (tookMs > WAIT_MS_MAX && !this.#troubles.wasPaused([node.simulated], begunAt)) {
+    if (tookMs > WAIT_MS_MAX && !this.#recentFaults.wasPaused([node.simulated], begunAt)) {
       this.#report('I25', { node, expected: 'the end of synced()', seen: `it after ${tookMs} ms` })
     }
     for (const peer of this.#nodes) {
@@ -53,7 +53,7 @@ export class SyncedChecks {
   #checkNamed(node: CheckedNode, peer: CheckedNode, begunAt: number): void {
     const { losesBeacons, isSlow } = this.#conditions
     if (losesBeacons || isSlow || !peer.isAwake || peer.startedAt > begunAt) return
-    if (this.#troubles.has([node.simulated, peer.simulated], begunAt - AFTERMATH_MS)) return
+    if (this.#recentFaults.has([node.simulated, peer.simulated], begunAt - AFTERMATH_MS)) return
     this.#report('I25', { node, peer, expected: 'a fault before it', seen: 'synced() misses it' })
   }
 
@@ -62,7 +62,8 @@ export class SyncedChecks {
     if (!peer.isAwake || peer.startedAt > settledAt) return
     const pair = [node.simulated, peer.simulated] as const
     const isHeard =
-      !this.#conditions.losesBeacons && !this.#troubles.has(pair, begunAt - AFTERMATH_MS, 'start')
+      !this.#conditions.losesBeacons &&
+      !this.#recentFaults.has(pair, begunAt - AFTERMATH_MS, 'start')
     if (!isHeard && !this.#isKnownToAll(node, peer, settledAt)) return
     const expected = 'it as a peer or as missing'
     this.#report('I25', { node, peer, expected, seen: 'a complete result of synced() without it' })

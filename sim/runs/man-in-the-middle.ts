@@ -12,13 +12,13 @@ type Recording = Uint8Array[]
 /** How a relay tampers with a connection after a random number of chunks. Most relays only record the bytes. */
 const RELAY_FAULTS = ['none', 'none', 'none', 'damage', 'repeat', 'close', 'withhold'] as const
 
-/** Limits on what one Interceptor stores: datagrams, recorded connections, and chunks per recording. */
+/** Limits on what one ManInTheMiddle stores: datagrams, recorded connections, and chunks per recording. */
 const DATAGRAMS_MAX = 64
 const RECORDINGS_MAX = 32
 const PIECES_MAX = 64
 
 /** One program that intercepts the traffic of sealed networks. */
-export class Interceptor extends HostileProgram {
+export class ManInTheMiddle extends HostileProgram {
   readonly #datagrams: Uint8Array[] = []
   /** Recordings of the dialling sides of connections, and of the accepting sides. */
   readonly #dialled: Recording[] = []

@@ -15,7 +15,7 @@ import type { Stream, StreamHandlers } from '../../src/host/host.ts'
 import { HostileProgram, type HostileTarget, uuidOf } from './hostile-program.ts'
 
 /** One program that breaks the protocol. */
-export class Hostile extends HostileProgram {
+export class ProtocolAttacker extends HostileProgram {
   protected accept(stream: Stream): StreamHandlers {
     const answers = this.random.chance(0.5)
     const zmtp = answers ? connection(this.pickUuid(), 'ROUTER', this.now) : undefined

@@ -29,8 +29,8 @@ import type { Faults } from './faults/fault-options.ts'
 import { checkSchedule } from './faults/schedule.ts'
 import type { Schedule, ScheduledFault } from './faults/scheduled-fault.ts'
 import type { HostileProgram } from './hostile-program.ts'
-import { Interceptor } from './man-in-the-middle.ts'
-import { Hostile } from './protocol-attacker.ts'
+import { ManInTheMiddle } from './man-in-the-middle.ts'
+import { ProtocolAttacker } from './protocol-attacker.ts'
 import { type Round, roundsOf } from './rounds.ts'
 import { machineOf, machinesOf, RunNodes } from './run-nodes.ts'
 import { drawWifi, planWifi, type RunWifi } from './wifi.ts'
@@ -236,7 +236,7 @@ export function planRun(options: RunOptions): Plan {
   }
 }
 
-/** The workload `sealed` needs at least two hostile programs: one Interceptor and one Hostile. */
+/** The workload `sealed` needs at least two hostile programs: one ManInTheMiddle and one ProtocolAttacker. */
 function hostilesOf(workload: WorkloadName, count: number): number {
   if (workload === 'sealed') return Math.max(2, Math.round(count))
   return workload === 'hostile' ? Math.max(1, Math.round(count)) : 0
@@ -424,8 +424,8 @@ class RunInProgress {
       const options = { machine, random: random.fork(machine) }
       const intercepts = plan.workload === 'sealed' && index % 2 === 0
       return intercepts
-        ? new Interceptor(this.#simulation, options)
-        : new Hostile(this.#simulation, options)
+        ? new ManInTheMiddle(this.#simulation, options)
+        : new ProtocolAttacker(this.#simulation, options)
     })
   }
 

@@ -61,18 +61,18 @@ export async function shrink<Result extends Failure>(
   play: PlaySchedule<Result>,
   options: ShrinkOptions = {},
 ): Promise<Shrunk<Result>> {
-  const search = new Search(failed, play, options)
-  await removeMany(search)
-  await removeEach(search)
-  if (search.schedule.length > FEW && (await keepFew(search))) await removeEach(search)
-  while (search.schedule.length > 1 && (await removeByShift(search))) await removeEach(search)
-  await simplify(search)
-  const isMinimal = await removeEach(search)
-  return { schedule: search.schedule, failure: search.failure, runs: search.runs, isMinimal }
+  const shrinker = new ScheduleShrinker(failed, play, options)
+  await removeMany(shrinker)
+  await removeEach(shrinker)
+  if (shrinker.schedule.length > FEW && (await keepFew(shrinker))) await removeEach(shrinker)
+  while (shrinker.schedule.length > 1 && (await removeByShift(shrinker))) await removeEach(shrinker)
+  await simplify(shrinker)
+  const isMinimal = await removeEach(shrinker)
+  return { schedule: shrinker.schedule, failure: shrinker.failure, runs: shrinker.runs, isMinimal }
 }
 
 /** The smallest schedule so far, and what has been tried. */
-class Search<Result extends Failure = Failure> {
+class ScheduleShrinker<Result extends Failure = Failure> {
   schedule: Schedule
   failure: Result
   runs = 0
@@ -119,15 +119,15 @@ class Search<Result extends Failure = Failure> {
 }
 
 /** Tries bulk removals, because a workload has hundreds of faults: those after the failure, all, each kind, then long ranges. */
-async function removeMany(search: Search): Promise<void> {
-  await search.keep(({ at }) => at <= search.failure.at)
-  await search.keep(() => false)
-  for (const kind of new Set(search.schedule.map((fault) => fault.kind))) {
-    await search.keep((fault) => fault.kind !== kind)
+async function removeMany(shrinker: ScheduleShrinker): Promise<void> {
+  await shrinker.keep(({ at }) => at <= shrinker.failure.at)
+  await shrinker.keep(() => false)
+  for (const kind of new Set(shrinker.schedule.map((fault) => fault.kind))) {
+    await shrinker.keep((fault) => fault.kind !== kind)
   }
-  for (let size = search.schedule.length >> 1; size > 1; size >>= 1) {
-    for (let from = 0; from < search.schedule.length && !search.isOver; ) {
-      if (!(await search.keep((_, index) => index < from || index >= from + size))) from += size
+  for (let size = shrinker.schedule.length >> 1; size > 1; size >>= 1) {
+    for (let from = 0; from < shrinker.schedule.length && !shrinker.isOver; ) {
+      if (!(await shrinker.keep((_, index) => index < from || index >= from + size))) from += size
     }
   }
 }
@@ -136,29 +136,29 @@ async function removeMany(search: Search): Promise<void> {
  * Removes single faults until none can go. One pass is not enough, because each removal changes the rest of the run.
  * @returns whether each remaining fault is known to be needed.
  */
-async function removeEach(search: Search): Promise<boolean> {
+async function removeEach(shrinker: ScheduleShrinker): Promise<boolean> {
   for (let isStable = false; !isStable; ) {
     isStable = true
-    for (const fault of [...search.schedule].reverse()) {
-      if (search.isOver) break
-      if (await search.keep((other) => other !== fault)) isStable = false
+    for (const fault of [...shrinker.schedule].reverse()) {
+      if (shrinker.isOver) break
+      if (await shrinker.keep((other) => other !== fault)) isStable = false
     }
   }
-  const { schedule } = search
-  return schedule.every((fault) => search.hasPassed(schedule.filter((other) => other !== fault)))
+  const { schedule } = shrinker
+  return schedule.every((fault) => shrinker.hasPassed(schedule.filter((other) => other !== fault)))
 }
 
 /**
  * Tries to keep only a small subset of the faults, the latest first. This helps with races, where removing any single fault shifts the
  * timing and hides the failure.
  */
-async function keepFew(search: Search): Promise<boolean> {
-  const latest = [...search.schedule].reverse()
-  const runsMax = search.runs + SUBSETS_MAX
+async function keepFew(shrinker: ScheduleShrinker): Promise<boolean> {
+  const latest = [...shrinker.schedule].reverse()
+  const runsMax = shrinker.runs + SUBSETS_MAX
   for (let size = 1; size <= FEW; size++) {
     for (const some of subsets(latest, size)) {
-      if (search.isOver || search.runs >= runsMax) return false
-      if (await search.keep((fault) => some.includes(fault))) return true
+      if (shrinker.isOver || shrinker.runs >= runsMax) return false
+      if (await shrinker.keep((fault) => some.includes(fault))) return true
     }
   }
   return false
@@ -168,13 +168,13 @@ async function keepFew(search: Search): Promise<boolean> {
  * Tries to remove one fault while starting the others a little earlier. This drops a fault that only shifts the timing of a race, and would
  * mislead whoever reads the schedule.
  */
-async function removeByShift(search: Search): Promise<boolean> {
-  const { schedule } = search
+async function removeByShift(shrinker: ScheduleShrinker): Promise<boolean> {
+  const { schedule } = shrinker
   for (const ms of SHIFTS_MS) {
     const shifted = schedule.map((fault) => ({ ...fault, at: Math.max(0, fault.at - ms) }))
     for (const fault of shifted) {
-      if (search.isOver) return false
-      if (await search.attempt(shifted.filter((other) => other !== fault))) return true
+      if (shrinker.isOver) return false
+      if (await shrinker.attempt(shifted.filter((other) => other !== fault))) return true
     }
   }
   return false
@@ -190,11 +190,11 @@ function* subsets(faults: Schedule, size: number): Generator<Schedule> {
 }
 
 /** Simplifies each fault: fewer machines, no reuse of the port or uuid after a crash, and a shorter duration. */
-async function simplify(search: Search): Promise<void> {
-  for (let index = 0; index < search.schedule.length && !search.isOver; index++) {
-    const current = (): ScheduledFault => search.schedule[index] as ScheduledFault
+async function simplify(shrinker: ScheduleShrinker): Promise<void> {
+  for (let index = 0; index < shrinker.schedule.length && !shrinker.isOver; index++) {
+    const current = (): ScheduledFault => shrinker.schedule[index] as ScheduledFault
     const change = (fault: ScheduledFault): Promise<boolean> =>
-      search.attempt(search.schedule.map((old, at) => (at === index ? fault : old)))
+      shrinker.attempt(shrinker.schedule.map((old, at) => (at === index ? fault : old)))
     const fault = current()
     if (fault.kind === 'crash' && (fault.keepPort || fault.keepUuid)) {
       const { keepPort: _port, keepUuid: _uuid, ...plain } = fault

@@ -2,12 +2,12 @@
 
 import type { SimulatedNode } from '../world/history.ts'
 import type { SimulatedNodeRecord } from '../world/simulated-node.ts'
-import { Realm } from './execution-context.ts'
+import { ExecutionContext } from './execution-context.ts'
 
 export function copyNameOf(node: SimulatedNode): string {
   const { process, options, machine } = node as SimulatedNodeRecord
-  if (process.application instanceof Realm) return process.application.name
+  if (process.application instanceof ExecutionContext) return process.application.name
 
-  // A process gets its realm after its first node, which in a project is `MACHINE/PROGRAM`.
+  // A process gets its execution context after its first node, which in a project is `MACHINE/PROGRAM`.
   return options.name?.startsWith(`${machine}/`) ? options.name : machine
 }

@@ -5,7 +5,7 @@ import { LOCK } from '../../src/host/disk/folder-lock.ts'
 import type { FaultRecord, HistoryObserver, PowerCutRecord } from '../world/history.ts'
 import type { SimulatedNodeRecord } from '../world/simulated-node.ts'
 import { copyNameOf } from './copy-names.ts'
-import { OpenWork } from './pending-calls.ts'
+import { PendingCalls } from './pending-calls.ts'
 import type { ProgramCrash } from './plan-and-result-types.ts'
 
 /** How many of the latest crashes are kept. The cause of a failure is nearly always among them. */
@@ -17,16 +17,16 @@ const OWN_STATE = /^(lyre-|(feeds|maps|leaders|fences)\/)/
 
 /** Observes a simulation. */
 export class CrashLosses implements HistoryObserver {
-  readonly #work = new Map<string, OpenWork>()
+  readonly #pendingCalls = new Map<string, PendingCalls>()
   /** The state folders of the nodes, by machine. */
   readonly #stateFolders = new Map<string, Set<string>>()
   #crashes: ProgramCrash[] = []
 
   /** The unfinished calls of a copy's current process. */
-  workOf(name: string): OpenWork {
-    const work = this.#work.get(name) ?? new OpenWork()
-    this.#work.set(name, work)
-    return work
+  pendingCallsOf(name: string): PendingCalls {
+    const pendingCalls = this.#pendingCalls.get(name) ?? new PendingCalls()
+    this.#pendingCalls.set(name, pendingCalls)
+    return pendingCalls
   }
 
   /** The latest crashes that lost data or interrupted a call, oldest first. */
@@ -38,8 +38,8 @@ export class CrashLosses implements HistoryObserver {
     if (fault.type === 'create') this.#noteStateFolder(fault.node as SimulatedNodeRecord)
     if (fault.type !== 'crash') return
     const name = copyNameOf(fault.node)
-    const unfinished = this.#work.get(name)?.unfinished() ?? []
-    this.#work.delete(name)
+    const unfinished = this.#pendingCalls.get(name)?.unfinished() ?? []
+    this.#pendingCalls.delete(name)
     this.#add({ at, name, by: 'kill', files: [], unfinished })
   }
 

@@ -7,11 +7,11 @@ import type { InstalledApp } from './files/installed-app.ts'
 import { checkRestartOn, replacedOf } from './files/options.ts'
 import { FileCopy } from './files/program-file-instance.ts'
 import type { ProgramFileOptions } from './files/types.ts'
-import { Copy, type CopySettings, type SharedByCopies } from './program-instance.ts'
+import { type CopySettings, ProgramInstance, type SharedByCopies } from './program-instance.ts'
 import { serversOf } from './simulated-fetch.ts'
 
 /** One instance of a program, whether the program is a function or a file. */
-export type AnyCopy = Copy | FileCopy
+export type AnyCopy = ProgramInstance | FileCopy
 
 export interface CopyRequest extends Pick<CopySettings, 'program' | 'name' | 'machine' | 'index'> {
   /** A function, or the real path of a file. */
@@ -35,12 +35,12 @@ export function createCopy(request: CopyRequest, shared: SharedByCopies): AnyCop
   if (typeof node !== 'object' || node === null) {
     throw new UsageError(`node has to be the options of createLyre(), not ${String(node)}`)
   }
-  shared.admission.addCopy(machine, node, options)
+  shared.deviceList.addCopy(machine, node, options)
 
   const settings = { program, name, machine, index, node, spared, servers }
   return isFile
     ? new FileCopy({ ...settings, file: main, replaced, options, app }, shared)
-    : new Copy({ ...settings, main }, shared)
+    : new ProgramInstance({ ...settings, main }, shared)
 }
 
 function sparedOf({ spare = false }: ProgramFileOptions): readonly SparedFault[] {

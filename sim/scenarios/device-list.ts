@@ -9,10 +9,10 @@ import { grantedRoles, type SimulatedDevice } from '../devices.ts'
 import type { Simulation } from '../simulation.ts'
 import { drawSimulatedKey } from '../world/ciphers.ts'
 
-type Change = readonly [verb: 'allow' | 'disallow', role: string, right: Right, pattern?: string]
+type Change = readonly [method: 'allow' | 'disallow', role: string, right: Right, pattern?: string]
 
 /** Collects the roles and rules that a scenario declares, then writes the keys and the device list to the disks. */
-export class Admission {
+export class ScenarioDeviceList {
   readonly #simulation: Simulation
   readonly #changes: Change[] = []
   /** The copies in the scenario's sealed network, by name. */
@@ -63,7 +63,8 @@ export class Admission {
     const [owner = laptop] = members.find(([, { roles }]) => roles?.includes(OWNER)) ?? []
     try {
       const devices = await this.#simulation.createDevices({ owner, networkKey: this.networkKey })
-      for (const [verb, role, right, pattern] of this.#changes) devices[verb](role, right, pattern)
+      for (const [method, role, right, pattern] of this.#changes)
+        devices[method](role, right, pattern)
       for (const [name, device] of members) {
         devices.admit(name, device)
         this.#keyPaths.set(name, devices.networkKey)

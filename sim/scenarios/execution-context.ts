@@ -1,5 +1,5 @@
-// A realm is the execution context of one simulated process: its clock, its random numbers, and where its errors and its output go.
-// AsyncLocalStorage carries the realm through every `await`. The body and the checks of a scenario have a realm too.
+// The execution context of one simulated process: its clock, its random numbers, and where its errors and its output go.
+// AsyncLocalStorage carries the context through every `await`. The body and the checks of a scenario have a context too.
 
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import type { NodeClock } from '../../src/base/node-clock.ts'
@@ -13,46 +13,46 @@ import { Ticks } from './next-tick-queue.ts'
 import { userSite } from './stack-traces.ts'
 import type { TimeZone } from './time/zone.ts'
 
-/** The time and the timers of a realm. */
-export type RealmClock = Omit<NodeClock, 'bootId'>
+/** The time and the timers of a context. */
+export type ExecutionClock = Omit<NodeClock, 'bootId'>
 
-/** The callbacks from realms to their run. */
-export interface RealmHandlers {
-  /** The initial time zone of each realm. Undefined if realms use the real zone and it has no IANA name. */
+/** The callbacks from contexts to their run. */
+export interface ExecutionHandlers {
+  /** The initial time zone of each context. Undefined if contexts use the real zone and it has no IANA name. */
   readonly zone: TimeZone | undefined
   readonly jobs: JobTracker
-  threw(realm: Realm, error: unknown): void
+  threw(executionContext: ExecutionContext, error: unknown): void
   /** Ends the run because of a mistake in the scenario that does not depend on the faults. */
   refuse(error: UsageError): void
-  print(realm: Realm, text: string): void
-  /** @param text what the realm did, such as `set a timer of 5 ms`. */
-  note(realm: Realm, text: () => string): void
+  print(executionContext: ExecutionContext, text: string): void
+  /** @param text what the context did, such as `set a timer of 5 ms`. */
+  note(executionContext: ExecutionContext, text: () => string): void
   /**
-   * The realm begins real I/O.
+   * The context begins real I/O.
    * @param what for example `files`.
    * @param canStop whether the handler may throw to prevent it.
    */
-  beginRealIo(realm: Realm, what: string, canStop?: boolean): void
-  /** The realm uses a socket of `lyre/zeromq`. */
+  beginRealIo(executionContext: ExecutionContext, what: string, canStop?: boolean): void
+  /** The context uses a socket of `lyre/zeromq`. */
   useSockets?(): void
-  /** The realm used random numbers that the seed does not decide. @param call for example `generatePrime()`. */
-  drawReal(realm: Realm, call: string): void
-  /** The realm asked for the date or the time of day. */
-  readDate(realm: Realm): void
+  /** The context used random numbers that the seed does not decide. @param call for example `generatePrime()`. */
+  drawReal(executionContext: ExecutionContext, call: string): void
+  /** The context asked for the date or the time of day. */
+  readDate(executionContext: ExecutionContext): void
   /**
-   * The realm calls fetch().
+   * The context calls fetch().
    * @param method the function that it has called.
    * @returns undefined if its program has no option `fetch`.
    */
   fetch(
-    realm: Realm,
+    executionContext: ExecutionContext,
     method: unknown,
     args: Parameters<typeof fetch>,
   ): Promise<Response> | undefined
-  /** The realm began work that a crash can interrupt, such as an append to a feed or a service call. */
-  begin(realm: Realm, ...work: Parameters<WorkWatcher>): void
-  /** The realm sends a request, or calls a mock. */
-  act(realm: Realm, action: BegunAction): void
+  /** The context began work that a crash can interrupt, such as an append to a feed or a service call. */
+  begin(executionContext: ExecutionContext, ...work: Parameters<WorkWatcher>): void
+  /** The context sends a request, or calls a mock. */
+  act(executionContext: ExecutionContext, action: BegunAction): void
   /** Stops virtual time until real work is done. The run then calls each `done`, in the order of the hold() calls. */
   hold(work: Promise<unknown>, done: () => void): void
 }
@@ -67,34 +67,34 @@ const SPINS_MAX = {
 /** Above the pids of real systems, so that process.kill() finds no process. */
 const PID_MIN = 2 ** 30
 
-const realms = new AsyncLocalStorage<Realm | undefined>()
+const executionContexts = new AsyncLocalStorage<ExecutionContext | undefined>()
 
-/** The realm of the code that runs now. Undefined outside of runs. */
-export function currentRealm(): Realm | undefined {
-  return realms.getStore()
+/** The context of the code that runs now. Undefined outside of runs. */
+export function currentExecutionContext(): ExecutionContext | undefined {
+  return executionContexts.getStore()
 }
 
 /** Calls a function with the real timers, clock and output. */
 export function outside<Result>(act: () => Result): Result {
-  return realms.run(undefined, act)
+  return executionContexts.run(undefined, act)
 }
 
 /** The execution context of one process. */
-export class Realm {
+export class ExecutionContext {
   readonly name: string
   /** The name of its machine. */
   hostname: string
-  readonly clock: RealmClock
+  readonly clock: ExecutionClock
   readonly random: Random
-  readonly handlers: RealmHandlers
+  readonly handlers: ExecutionHandlers
   /** The node of its program. Undefined for the body and the checks of a scenario. */
   readonly lyre: object | undefined
   readonly pid: number
-  /** The time on the realm's clock when the realm was created. */
+  /** The time on the context's clock when the context was created. */
   readonly beganAt: number
   /** Whether its process has ended. Code that still runs in it has no effect. */
   isOver = false
-  /** The realm's time zone. A program file can change it by setting `TZ`. */
+  /** The context's time zone. A program file can change it by setting `TZ`. */
   zone: TimeZone | undefined
   /** The environment of a program file. Reports hide its secrets. */
   variables: Variables = {}
@@ -102,13 +102,18 @@ export class Realm {
   /** Whether process.nextTick() callbacks run before promise callbacks, as in Node.js. */
   hasTicksFirst = false
   /** Switching to this context is much cheaper than run(), which copies all stores twice. */
-  readonly #context = this.run(() => new AsyncResource('Realm', { requireManualDestroy: true }))
+  readonly #context = this.run(() => new AsyncResource('Simulated', { requireManualDestroy: true }))
   #spinAt = Number.NaN
   #spinShare = 0
 
   constructor(
-    { name, clock, random, lyre }: Pick<Realm, 'name' | 'clock' | 'random'> & { lyre?: object },
-    handlers: RealmHandlers,
+    {
+      name,
+      clock,
+      random,
+      lyre,
+    }: Pick<ExecutionContext, 'name' | 'clock' | 'random'> & { lyre?: object },
+    handlers: ExecutionHandlers,
   ) {
     this.name = name
     this.hostname = name
@@ -121,19 +126,19 @@ export class Realm {
     this.beganAt = clock.now()
   }
 
-  /** Calls a function in this realm. */
+  /** Calls a function in this context. */
   run<Result>(act: () => Result): Result {
-    return realms.run(this, act)
+    return executionContexts.run(this, act)
   }
 
-  /** Calls a callback in this realm, as an event loop does: an error that it throws counts as uncaught. */
+  /** Calls a callback in this context, as an event loop does: an error that it throws counts as uncaught. */
   enter(callback: () => void): void {
     if (this.isOver) return
     try {
       this.countSpin('runs callbacks without a delay')
       const act = this.hasTicksFirst ? () => this.ticks.runAfter(callback) : callback
       // A timer arrives in its own context, which has the program's AsyncLocalStorage.
-      if (currentRealm() === undefined) this.#context.runInAsyncScope(act)
+      if (currentExecutionContext() === undefined) this.#context.runInAsyncScope(act)
       else this.run(act)
     } catch (error) {
       this.fail(error)

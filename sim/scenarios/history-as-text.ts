@@ -17,7 +17,7 @@ import type { ScenarioRecord } from './plan-and-result-types.ts'
 const SHOWN_MAX = 160
 
 /** Observes a simulation, and reports each record as a sentence. */
-export class Recorder implements HistoryObserver {
+export class TextHistory implements HistoryObserver {
   readonly #report: (text: string) => void
   readonly #machines = new Map<string, string>()
 

@@ -1,13 +1,17 @@
 // Virtualizes the APIs that read the time without Date.now() or performance.now(), such as Temporal and `Event.timeStamp`.
 
 import buffer from 'node:buffer'
-import { currentRealm, type Realm } from './execution-context.ts'
+import { currentExecutionContext, type ExecutionContext } from './execution-context.ts'
 import { virtualZone } from './time/local-time.ts'
 
 export type Replace = (
   owner: object,
   key: string,
-  virtual: (realm: Realm, args: unknown[], real: (args?: unknown[]) => unknown) => unknown,
+  virtual: (
+    executionContext: ExecutionContext,
+    args: unknown[],
+    real: (args?: unknown[]) => unknown,
+  ) => unknown,
 ) => void
 
 type Constructor = new (...args: unknown[]) => object
@@ -20,15 +24,15 @@ interface TemporalApi {
   }
 }
 
-/** @param replace replaces a method by one that is virtual in a realm. */
+/** @param replace replaces a method by one that is virtual in an execution context. */
 export function replaceRareClocks(replace: Replace): void {
   replaceTemporal(replace)
   replaceMarks(replace)
   replaceStamps()
   for (const key of ['wait', 'waitAsync']) {
-    replace(Atomics, key, (realm, [, , , ms], real) => {
+    replace(Atomics, key, (executionContext, [, , , ms], real) => {
       if (Number.isFinite(ms) && Number(ms) > 0) {
-        realm.handlers.beginRealIo(realm, `time in Atomics.${key}()`, true)
+        executionContext.handlers.beginRealIo(executionContext, `time in Atomics.${key}()`, true)
       }
       return real()
     })
@@ -74,7 +78,7 @@ function replaceStamps(): void {
   // An event that Node.js creates gets the time at which a program first asks for it.
   Object.defineProperty(Event.prototype, 'timeStamp', {
     get() {
-      return currentRealm() === undefined ? real?.call(this) : stamps.get(stamp(this))
+      return currentExecutionContext() === undefined ? real?.call(this) : stamps.get(stamp(this))
     },
   })
   for (const name of ['Event', 'CustomEvent'])
@@ -88,7 +92,7 @@ function replaceStamps(): void {
   Reflect.set(buffer, 'File', file)
 }
 
-/** Replaces a global class by one whose instances `virtual` creates in a realm. */
+/** Replaces a global class by one whose instances `virtual` creates in an execution context. */
 function replaceClass(
   name: string,
   virtual: (args: unknown[], create: (args: unknown[]) => object) => object,
@@ -97,7 +101,7 @@ function replaceClass(
   const either = new Proxy(real, {
     construct(target, args, newTarget) {
       const create = (given: unknown[]) => Reflect.construct(target, given, newTarget)
-      return currentRealm() === undefined ? create(args) : virtual(args, create)
+      return currentExecutionContext() === undefined ? create(args) : virtual(args, create)
     },
   })
   real.prototype.constructor = either

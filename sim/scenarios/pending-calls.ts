@@ -7,7 +7,7 @@ import type { UnfinishedWork } from './plan-and-result-types.ts'
 import { beginsAtUser, userSite } from './stack-traces.ts'
 
 /** One call. */
-export interface Work {
+export interface TrackedCall {
   readonly promise: Promise<unknown>
   readonly caller: CallSite
   readonly describe: () => string
@@ -20,8 +20,8 @@ const GATHERED_MIN = 64
 const FRAMES_MAX = 12
 
 /** The work of one process that may still be under way. */
-export class OpenWork {
-  #works: Work[] = []
+export class PendingCalls {
+  #calls: TrackedCall[] = []
   #countMax = GATHERED_MIN
 
   /** Tracks a call. It takes the same arguments as noteWork(). */
@@ -30,18 +30,18 @@ export class OpenWork {
   }
 
   /** Like add(), but returns the record, so that the caller can read it later. */
-  watch(promise: Promise<unknown>, method: unknown, describe: () => string): Work {
-    if (this.#works.length >= this.#countMax) this.#removeFinished()
-    const work = { promise, caller: callerOf(method), describe, isAwaited: false }
-    this.#works.push(work)
-    noticeAwait(promise, work)
-    return work
+  watch(promise: Promise<unknown>, method: unknown, describe: () => string): TrackedCall {
+    if (this.#calls.length >= this.#countMax) this.#removeFinished()
+    const call = { promise, caller: callerOf(method), describe, isAwaited: false }
+    this.#calls.push(call)
+    noticeAwait(promise, call)
+    return call
   }
 
   /** The unfinished calls that the program itself has made. Those that it did not await come first. */
   unfinished(): UnfinishedWork[] {
     this.#removeFinished()
-    return this.#works
+    return this.#calls
       .flatMap(({ caller, describe, isAwaited }) => {
         // Skip calls that Lyre made itself, because it does not await all of them at once.
         const site = beginsAtUser(caller) ? userSite(caller) : undefined
@@ -51,8 +51,8 @@ export class OpenWork {
   }
 
   #removeFinished(): void {
-    this.#works = this.#works.filter(({ promise }) => isPending(promise))
-    this.#countMax = GATHERED_MIN + 2 * this.#works.length
+    this.#calls = this.#calls.filter(({ promise }) => isPending(promise))
+    this.#countMax = GATHERED_MIN + 2 * this.#calls.length
   }
 }
 
@@ -70,15 +70,15 @@ function isPending(promise: Promise<unknown>): boolean {
 }
 
 /** Detects `await`, then() and Promise.all() with a getter on `constructor`, which they read. Follows catch() and finally() chains. */
-function noticeAwait(promise: Promise<unknown>, work: Work): void {
+function noticeAwait(promise: Promise<unknown>, call: TrackedCall): void {
   const passOn = (key: 'catch' | 'finally'): PropertyDescriptor => ({
     configurable: true,
     writable: true,
     value(handler: () => void): Promise<unknown> {
-      const { isAwaited } = work
+      const { isAwaited } = call
       const next = Reflect.apply(Promise.prototype[key], promise, [handler])
-      work.isAwaited = isAwaited
-      noticeAwait(next, work)
+      call.isAwaited = isAwaited
+      noticeAwait(next, call)
       return next
     },
   })
@@ -86,7 +86,7 @@ function noticeAwait(promise: Promise<unknown>, work: Work): void {
   const noticing = (value: unknown): PropertyDescriptor => ({
     configurable: true,
     get() {
-      work.isAwaited = true
+      call.isAwaited = true
       return value
     },
   })

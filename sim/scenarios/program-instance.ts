@@ -1,4 +1,4 @@
-// One copy (instance) of a program on its machine. Each start is a new process with a new node and a new realm (see execution-context.ts).
+// One copy (instance) of a program on its machine. Each start is a new process with a new node and a new execution context (see execution-context.ts).
 
 import { UsageError } from '../../src/errors.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
@@ -9,8 +9,8 @@ import type { CrashKind } from '../runs/faults/fault-options.ts'
 import type { SparedFault } from '../runs/faults/scheduled-fault.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNodeRecord } from '../world/simulated-node.ts'
-import type { Admission } from './device-list.ts'
-import { outside, Realm, type RealmHandlers } from './execution-context.ts'
+import type { ScenarioDeviceList } from './device-list.ts'
+import { ExecutionContext, type ExecutionHandlers, outside } from './execution-context.ts'
 import type { Outages } from './outages.ts'
 import type { ProgramContext, ProgramCopy } from './program-types.ts'
 import type { Servers } from './simulated-fetch.ts'
@@ -33,8 +33,8 @@ export interface CopySettings {
 /** What all copies of a run share. */
 export interface SharedByCopies {
   readonly simulation: Simulation
-  readonly admission: Admission
-  readonly handlers: RealmHandlers
+  readonly deviceList: ScenarioDeviceList
+  readonly handlers: ExecutionHandlers
   readonly outages: Outages
   /** Adds a warning to the result of the run, once. */
   warn(text: string): void
@@ -49,7 +49,7 @@ export interface SharedByCopies {
 interface CopyProcess {
   readonly lyre: Lyre
   readonly record: SimulatedNodeRecord
-  readonly realm: Realm
+  readonly executionContext: ExecutionContext
   readonly ended: AbortController
   /** Undefined until the program has returned. */
   result?: { readonly view: unknown }
@@ -61,7 +61,7 @@ const LOAD_MS = 1_000
 const RETRY_MS = 1_000
 
 /** A copy of a program, over all its starts. */
-export class Copy implements ProgramCopy<unknown> {
+export class ProgramInstance implements ProgramCopy<unknown> {
   readonly settings: CopySettings
   restarts = -1
   /** Why its node did not start at the last try. */
@@ -112,16 +112,19 @@ export class Copy implements ProgramCopy<unknown> {
 
     const restarts = ++this.restarts
     const random = simulation.random.fork(`start ${restarts} of ${name}`)
-    const realm = new Realm({ name, clock: lyre.clock, random, lyre }, handlers)
+    const executionContext = new ExecutionContext(
+      { name, clock: lyre.clock, random, lyre },
+      handlers,
+    )
     const record = simulation.node(lyre) as SimulatedNodeRecord
-    const current: CopyProcess = { lyre, record, realm, ended: new AbortController() }
-    record.process.application = realm
+    const current: CopyProcess = { lyre, record, executionContext, ended: new AbortController() }
+    record.process.application = executionContext
     this.#current = current
 
-    realm.enter(() => {
+    executionContext.enter(() => {
       const cancel = lyre.clock.schedule(LOAD_MS, () => this.#startNode(current))
       const returned = (state: unknown) => {
-        current.result = { view: viewOf(state, realm) }
+        current.result = { view: viewOf(state, executionContext) }
         cancel()
         this.#startNode(current)
       }
@@ -129,7 +132,7 @@ export class Copy implements ProgramCopy<unknown> {
       const { signal } = current.ended
       const state = main({ lyre, disk: lyre.disk, calm, name, index, restarts, signal })
       if (typeof (state as PromiseLike<unknown> | undefined)?.then !== 'function') returned(state)
-      else Promise.resolve(state).then(returned, (error) => realm.fail(error))
+      else Promise.resolve(state).then(returned, (error) => executionContext.fail(error))
     })
   }
 
@@ -148,19 +151,19 @@ export class Copy implements ProgramCopy<unknown> {
     if (current === undefined) return
     this.#current = undefined
     this.#crashed = current.lyre
-    current.realm.isOver = true
-    current.realm.run(() => current.ended.abort())
+    current.executionContext.isOver = true
+    current.executionContext.run(() => current.ended.abort())
   }
 
   #createNode(kept: KeptIdentity | undefined): Lyre | undefined {
-    const { simulation, admission } = this.#shared
+    const { simulation, deviceList } = this.#shared
     const { name, node } = this.settings
     const crashed = this.#crashed
     this.#crashed = undefined
     try {
       const options = {
         ...copyNodeOptions(node),
-        ...admission.keyOf(name, node),
+        ...deviceList.keyOf(name, node),
         name: node.name ?? name,
       }
       if (crashed === undefined) return simulation.createLyre(options, { machine: name })
@@ -173,16 +176,16 @@ export class Copy implements ProgramCopy<unknown> {
     }
   }
 
-  #startNode({ lyre, record, realm }: CopyProcess): void {
+  #startNode({ lyre, record, executionContext }: CopyProcess): void {
     // Do nothing if the program has already started the node itself, even if it has stopped the node since.
-    if (realm.isOver || record.port !== undefined) return
+    if (executionContext.isOver || record.port !== undefined) return
     lyre.start().then(
       () => {
         this.startError = undefined
       },
       (error) =>
         outside(() => {
-          if (realm.isOver) return
+          if (executionContext.isOver) return
           this.crash('kill')
           this.#retry(error)
         }),

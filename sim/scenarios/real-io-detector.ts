@@ -1,7 +1,7 @@
 // Notices when a program begins real I/O. Virtual time does not wait for it, so the run cannot be repeated.
 
 import { createHook, type HookCallbacks } from 'node:async_hooks'
-import { currentRealm } from './execution-context.ts'
+import { currentExecutionContext } from './execution-context.ts'
 
 /** The kind of I/O for each resource type of `node:async_hooks`. */
 const REAL_IO: ReadonlyMap<string, string> = new Map([
@@ -29,7 +29,7 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
 
 const NO_WAIT = 'Virtual time does not wait for real I/O, and faults do not reach it.'
 
-/** Reports real I/O to the realm that begins it. @returns a function that ends this. */
+/** Reports real I/O to the execution context that begins it. @returns a function that ends this. */
 export function watchRealIo(): () => void {
   const options: HookCallbacks & { readonly trackPromises: boolean } = {
     // Hooks slow down each promise. Earlier versions of Node.js ignore this option.
@@ -37,8 +37,8 @@ export function watchRealIo(): () => void {
     init(_id, type) {
       const what = type === 'PROMISE' ? undefined : REAL_IO.get(type)
       if (what === undefined) return
-      const realm = currentRealm()
-      realm?.handlers.beginRealIo(realm, what)
+      const executionContext = currentExecutionContext()
+      executionContext?.handlers.beginRealIo(executionContext, what)
     },
   }
   const hook = createHook(options).enable()

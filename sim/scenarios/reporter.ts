@@ -1,4 +1,4 @@
-// Passes the events of a run to its `ScenarioWatch`. The callbacks run outside of all realms, so their timers and output are real.
+// Passes the events of a run to its `ScenarioWatch`. The callbacks run outside of all execution contexts, so their timers and output are real.
 
 import { basename } from 'node:path'
 import type { MomentKind } from '../../src/node/status/simulation-timeline.ts'
@@ -8,7 +8,7 @@ import type { Simulation } from '../simulation.ts'
 import { ActionLog } from './actions/action-log.ts'
 import { copyNameOf } from './copy-names.ts'
 import { outside } from './execution-context.ts'
-import { Recorder } from './history-as-text.ts'
+import { TextHistory } from './history-as-text.ts'
 import type { ProgramAction, ScenarioFailure, ScenarioWatch } from './plan-and-result-types.ts'
 import { userSite } from './stack-traces.ts'
 
@@ -30,7 +30,7 @@ export class Reporter {
       isWatched ? this.#acted.bind(this) : undefined,
     )
     if (watch.record !== undefined)
-      simulation.observe(new Recorder((text) => this.record(() => text)))
+      simulation.observe(new TextHistory((text) => this.record(() => text)))
     if (watch.moment === undefined) return
     this.#narrator = new Narrator(
       (moment) => outside(() => this.#watch.moment?.(moment)),

@@ -17,13 +17,18 @@ import { Random } from '../world/random.ts'
 import type { Broken } from './checks.ts'
 import { CrashLosses } from './crash-losses.ts'
 import type { AnyCopy } from './create-copy.ts'
-import { Admission } from './device-list.ts'
+import { ScenarioDeviceList } from './device-list.ts'
 import {
   addDiskTriggeredCrashes,
   CrashTriggers,
   isDiskTriggered,
 } from './disk-triggered-crashes.ts'
-import { outside, Realm, type RealmClock, type RealmHandlers } from './execution-context.ts'
+import {
+  type ExecutionClock,
+  ExecutionContext,
+  type ExecutionHandlers,
+  outside,
+} from './execution-context.ts'
 import { spare } from './fault-exemptions.ts'
 import { aimFaults, drawAim, hasClockFaults, isSeedOfJobs } from './jobs/aim.ts'
 import type { Job } from './jobs/job.ts'
@@ -46,7 +51,7 @@ import { describeRealIo, watchRealIo } from './real-io-detector.ts'
 import { Reporter } from './reporter.ts'
 import type { Scenario, ScenarioOptions } from './scenario.ts'
 import { ScenarioDefinition } from './scenario-definition.ts'
-import { Internet } from './simulated-fetch.ts'
+import { SimulatedFetch } from './simulated-fetch.ts'
 import { describeError, userSite, userStack } from './stack-traces.ts'
 import { isRandomTime, planTime, readTime, spareMoment } from './time/start.ts'
 import type { TimeZone } from './time/zone.ts'
@@ -203,9 +208,9 @@ class ScenarioRun {
   readonly #plan: ScenarioPlan
   readonly #simulation: Simulation
   readonly #reporter: Reporter
-  /** The realm of the scenario's own function and of its checks. */
-  readonly #realm: Realm
-  readonly #internet: Internet
+  /** The execution context of the scenario's own function and of its checks. */
+  readonly #executionContext: ExecutionContext
+  readonly #simulatedFetch: SimulatedFetch
   readonly #shared: SharedByCopies
   readonly #definition: ScenarioDefinition
   #calmAt: number
@@ -248,21 +253,26 @@ class ScenarioRun {
 
     const random = simulation.random.fork('scenario')
     const clock = trueClock(simulation, startMs)
-    this.#realm = new Realm({ name: 'scenario', clock, random }, handlers)
-    this.#internet = new Internet({
-      realm: this.#realm,
-      workOf: (name) => this.#crashLosses.workOf(name),
+    this.#executionContext = new ExecutionContext({ name: 'scenario', clock, random }, handlers)
+    this.#simulatedFetch = new SimulatedFetch({
+      executionContext: this.#executionContext,
+      pendingCallsOf: (name) => this.#crashLosses.pendingCallsOf(name),
     })
 
     const calm = () => simulation.now >= this.#calmAt
     const isUndisturbed = () => this.#played.length === 0 || calm()
     const blocked = () => outside(() => this.#crashTriggers?.fireNow())
-    const admission = new Admission(simulation)
+    const deviceList = new ScenarioDeviceList(simulation)
     const outages = new Outages()
     const warn = (text: string): void => void this.#warnings.set(text, text)
-    this.#shared = { simulation, admission, handlers, outages, warn, calm, isUndisturbed, blocked }
+    this.#shared = { simulation, deviceList, handlers, outages, warn, calm, isUndisturbed, blocked }
 
-    this.#definition = new ScenarioDefinition(scenario, this.#shared, this.#realm, plan.capacity)
+    this.#definition = new ScenarioDefinition(
+      scenario,
+      this.#shared,
+      this.#executionContext,
+      plan.capacity,
+    )
     this.machines = new Machines(this.copies)
 
     this.#startsAt = drawStarts(
@@ -325,8 +335,8 @@ class ScenarioRun {
     })
   }
 
-  #copyOf({ realm }: Job): Omit<CopySettings, 'main'> | undefined {
-    return this.#definition.copies.get(realm.name)?.settings
+  #copyOf({ executionContext }: Job): Omit<CopySettings, 'main'> | undefined {
+    return this.#definition.copies.get(executionContext.name)?.settings
   }
 
   /** Starts the programs, and ends them after `work`. */
@@ -335,8 +345,8 @@ class ScenarioRun {
     try {
       checkSchedule(this.#plan.schedule, this.machines.targets)
       await this.#definition.load()
-      const { admission } = this.#shared
-      if (admission.isWanted) await admission.install(this.machines.names)
+      const { deviceList } = this.#shared
+      if (deviceList.isWanted) await deviceList.install(this.machines.names)
 
       if (this.#plan.capacity !== undefined) await this.#playTrial()
       else for (const copy of this.copies) copy.start()
@@ -345,7 +355,7 @@ class ScenarioRun {
     } finally {
       unwatch()
       this.#reporter.end(this.#failure)
-      this.#realm.isOver = true
+      this.#executionContext.isOver = true
       for (const copy of this.copies) copy.end()
     }
   }
@@ -478,7 +488,7 @@ class ScenarioRun {
   }
 
   #evaluate(checks: () => Broken | undefined): Broken | undefined {
-    return this.#reporter.actions.ignoring(() => this.#realm.run(checks))
+    return this.#reporter.actions.ignoring(() => this.#executionContext.run(checks))
   }
 
   #fail(broken: Broken | undefined): void {
@@ -490,7 +500,7 @@ class ScenarioRun {
     // The function of the scenario can throw before `#definition` is assigned.
     const problems = this.#definition?.problems() ?? []
     const deaths = this.#crashLosses.harmful
-    const requests = this.#internet.hits
+    const requests = this.#simulatedFetch.hits
     const actions = this.#reporter.actions.latest
     this.#failure = {
       ...broken,
@@ -504,7 +514,7 @@ class ScenarioRun {
   }
 
   /** @param hasTime whether the scenario has the option `time`. */
-  #handlers(zone: TimeZone | undefined, hasTime: boolean): RealmHandlers {
+  #handlers(zone: TimeZone | undefined, hasTime: boolean): ExecutionHandlers {
     const programOf = (name: string) => this.#definition?.copies.get(name)?.settings.program ?? name
     return {
       zone,
@@ -544,15 +554,15 @@ class ScenarioRun {
         const site = userSite()
         this.#realRandomness.set(text, site === undefined ? text : `${text} at ${site}`)
       },
-      readDate: (realm) => {
-        if (hasTime || realm === this.#realm) return
-        this.#hint ??= `${programOf(realm.name)} reads the date, but each run begins on 1 January at 00:00 UTC. Give scenario() the option time: 'random'`
+      readDate: (executionContext) => {
+        if (hasTime || executionContext === this.#executionContext) return
+        this.#hint ??= `${programOf(executionContext.name)} reads the date, but each run begins on 1 January at 00:00 UTC. Give scenario() the option time: 'random'`
       },
-      fetch: (realm, ...call) => {
-        const servers = this.#definition?.copies.get(realm.name)?.settings.servers
-        return servers && this.#internet.fetch(realm, servers, ...call)
+      fetch: (executionContext, ...call) => {
+        const servers = this.#definition?.copies.get(executionContext.name)?.settings.servers
+        return servers && this.#simulatedFetch.fetch(executionContext, servers, ...call)
       },
-      begin: ({ name }, ...work) => this.#crashLosses.workOf(name).add(...work),
+      begin: ({ name }, ...work) => this.#crashLosses.pendingCallsOf(name).add(...work),
       act: ({ name }, action) => {
         this.#effectCount++
         this.#reporter.actions.add(name, action)
@@ -565,7 +575,7 @@ class ScenarioRun {
     return {
       ...this.machines.faultTarget(this.#shared),
       fireEarly: (name, delayMs) => this.#jobs.fireEarly(name, delayMs),
-      disturbRequests: (fault) => this.#internet.disturb(fault),
+      disturbRequests: (fault) => this.#simulatedFetch.disturb(fault),
     }
   }
 
@@ -629,7 +639,7 @@ function checkDurations(plan: Pick<ScenarioPlan, 'stormMs' | 'calmMs'>): void {
 }
 
 /** The clock of the scenario itself, which no fault changes. */
-function trueClock(simulation: Simulation, startMs: number): RealmClock {
+function trueClock(simulation: Simulation, startMs: number): ExecutionClock {
   const clock = new MachineClock(startMs)
   return {
     now: () => simulation.now,

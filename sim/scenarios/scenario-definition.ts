@@ -5,7 +5,7 @@ import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import { type Broken, Checks } from './checks.ts'
 import { type AnyCopy, type CopyRequest, createCopy } from './create-copy.ts'
-import type { Realm } from './execution-context.ts'
+import type { ExecutionContext } from './execution-context.ts'
 import { FILE_OPTIONS, fileOf } from './files/options.ts'
 import { FileCopy } from './files/program-file-instance.ts'
 import type { ProgramFileOptions } from './files/types.ts'
@@ -32,13 +32,18 @@ export class ScenarioDefinition {
   #isComplete = false
 
   /** @throws UsageError if the scenario is wrong. */
-  constructor({ define }: Scenario, shared: SharedByCopies, realm: Realm, trial?: CapacityTrial) {
+  constructor(
+    { define }: Scenario,
+    shared: SharedByCopies,
+    executionContext: ExecutionContext,
+    trial?: CapacityTrial,
+  ) {
     this.#trial = trial
     this.#shared = shared
 
     let result: unknown
     try {
-      result = realm.run(() => define(this.#tools()))
+      result = executionContext.run(() => define(this.#tools()))
     } catch (error) {
       const site = userSite(error)
       const at = site === undefined ? '' : ` at ${site}`
@@ -139,7 +144,7 @@ export class ScenarioDefinition {
   }
 
   #tools(): ScenarioTools {
-    const { simulation, admission } = this.#shared
+    const { simulation, deviceList } = this.#shared
     const early =
       <Args extends unknown[], Result>(name: string, add: (...args: Args) => Result) =>
       (...args: Args): Result => {
@@ -154,15 +159,15 @@ export class ScenarioDefinition {
     return {
       program: early('program', this.#add.bind(this)) as ScenarioTools['program'],
       project: early('project', this.#addProject.bind(this)),
-      allow: early('allow', admission.change.bind(admission, 'allow')),
-      disallow: early('disallow', admission.change.bind(admission, 'disallow')),
+      allow: early('allow', deviceList.change.bind(deviceList, 'allow')),
+      disallow: early('disallow', deviceList.change.bind(deviceList, 'disallow')),
       always: check('always'),
       eventually: check('eventually'),
       sometimes: check('sometimes'),
       problems: () => this.problems(),
       now: () => simulation.now,
       get networkKey() {
-        return admission.networkKey
+        return deviceList.networkKey
       },
     }
   }

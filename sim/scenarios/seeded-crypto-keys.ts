@@ -3,13 +3,17 @@
 
 import crypto, { type KeyObject } from 'node:crypto'
 import type { Random } from '../world/random.ts'
-import type { Realm } from './execution-context.ts'
+import type { ExecutionContext } from './execution-context.ts'
 
 /** See replace() in virtual-globals.ts. */
 type Replace = <Args extends unknown[]>(
   owner: object,
   key: string,
-  virtual: (realm: Realm, args: Args, real: (args?: unknown[]) => unknown) => unknown,
+  virtual: (
+    executionContext: ExecutionContext,
+    args: Args,
+    real: (args?: unknown[]) => unknown,
+  ) => unknown,
 ) => void
 
 interface Encodings {
@@ -28,40 +32,48 @@ const PKCS8 = { type: 'pkcs8', format: 'der' } as const
 const { generateKeyPairSync } = crypto
 
 /** Keys use a separate random stream, so generating one does not change the program's other random numbers. */
-const randoms = new WeakMap<Realm, Random>()
+const randoms = new WeakMap<ExecutionContext, Random>()
 
-/** Call this after the thread-pool functions are replaced, because their wrappers call the originals outside of the realm. */
+/** Call this after the thread-pool functions are replaced, because their wrappers call the originals outside of the execution context. */
 export function replaceKeys(replace: Replace): void {
   replacePairs(replace)
-  replace(crypto, 'generateKeySync', (realm, _, real) => redraw(realm, real() as KeyObject))
-  replace(crypto, 'generateKey', (realm, args, real) =>
-    real(withResults(args, ([key]) => [redraw(realm, key as KeyObject)])),
+  replace(crypto, 'generateKeySync', (executionContext, _, real) =>
+    redraw(executionContext, real() as KeyObject),
+  )
+  replace(crypto, 'generateKey', (executionContext, args, real) =>
+    real(withResults(args, ([key]) => [redraw(executionContext, key as KeyObject)])),
   )
   noticeOthers(replace)
 }
 
 function replacePairs(replace: Replace): void {
-  const isDrawn = (realm: Realm, call: string, [type, options]: unknown[]): boolean => {
+  const isDrawn = (
+    executionContext: ExecutionContext,
+    call: string,
+    [type, options]: unknown[],
+  ): boolean => {
     // An encrypted private key cannot be made repeatable, because its encryption uses a random salt.
     const isPlain = (options as Encodings | undefined)?.privateKeyEncoding?.cipher === undefined
     if (KEY_BYTES.has(type) && isPlain) return true
-    realm.handlers.drawReal(realm, `${call}('${String(type)}')`)
+    executionContext.handlers.drawReal(executionContext, `${call}('${String(type)}')`)
     return false
   }
-  replace(crypto, 'generateKeyPairSync', (realm, args, real) => {
+  replace(crypto, 'generateKeyPairSync', (executionContext, args, real) => {
     // Always call the real function, so that Node.js validates the arguments.
     const pair = real()
-    return isDrawn(realm, 'generateKeyPairSync', args) ? drawPair(realm, args) : pair
+    return isDrawn(executionContext, 'generateKeyPairSync', args)
+      ? drawPair(executionContext, args)
+      : pair
   })
-  replace(crypto, 'generateKeyPair', (realm, args, real) => {
-    if (!isDrawn(realm, 'generateKeyPair', args)) return real()
-    return real(withResults(args, () => Object.values(drawPair(realm, args))))
+  replace(crypto, 'generateKeyPair', (executionContext, args, real) => {
+    if (!isDrawn(executionContext, 'generateKeyPair', args)) return real()
+    return real(withResults(args, () => Object.values(drawPair(executionContext, args))))
   })
 }
 
-function drawPair(realm: Realm, [type, options]: unknown[]) {
+function drawPair(executionContext: ExecutionContext, [type, options]: unknown[]) {
   const der = generateKeyPairSync(type as 'ed25519').privateKey.export(PKCS8)
-  const bytes = drawBytes(realm, KEY_BYTES.get(type) as number)
+  const bytes = drawBytes(executionContext, KEY_BYTES.get(type) as number)
   der.set(bytes, der.length - bytes.length)
   const key = crypto.createPrivateKey({ key: der, ...PKCS8 })
   const { publicKeyEncoding, privateKeyEncoding }: Encodings = Object(options)
@@ -73,13 +85,13 @@ function drawPair(realm: Realm, [type, options]: unknown[]) {
   }
 }
 
-function redraw(realm: Realm, key: KeyObject): KeyObject {
-  return crypto.createSecretKey(drawBytes(realm, key.symmetricKeySize ?? 0))
+function redraw(executionContext: ExecutionContext, key: KeyObject): KeyObject {
+  return crypto.createSecretKey(drawBytes(executionContext, key.symmetricKeySize ?? 0))
 }
 
-function drawBytes(realm: Realm, count: number): Uint8Array {
-  const random = randoms.get(realm) ?? realm.random.fork('keys')
-  randoms.set(realm, random)
+function drawBytes(executionContext: ExecutionContext, count: number): Uint8Array {
+  const random = randoms.get(executionContext) ?? executionContext.random.fork('keys')
+  randoms.set(executionContext, random)
   return random.bytes(count)
 }
 
@@ -96,9 +108,9 @@ function noticeOthers(replace: Replace): void {
   const notice = (owner: object, name: string, isRandom = (_: unknown[]): boolean => true) => {
     const key = name.split('.').at(-1) as string
     if (!(key in owner)) return
-    replace(owner, key, (realm, args, real) => {
+    replace(owner, key, (executionContext, args, real) => {
       const result = real()
-      if (isRandom(args)) realm.handlers.drawReal(realm, `${name}()`)
+      if (isRandom(args)) executionContext.handlers.drawReal(executionContext, `${name}()`)
       return result
     })
   }

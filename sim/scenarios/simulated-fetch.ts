@@ -6,8 +6,8 @@ import { UsageError } from '../../src/errors.ts'
 import type { Repair } from '../runs/fault-target.ts'
 import type { FaultOf } from '../runs/faults/scheduled-fault.ts'
 import { withoutSecrets } from './actions/descriptions.ts'
-import { outside, type Realm } from './execution-context.ts'
-import type { OpenWork, Work } from './pending-calls.ts'
+import { type ExecutionContext, outside } from './execution-context.ts'
+import type { PendingCalls, TrackedCall } from './pending-calls.ts'
 import type { HitRequest } from './plan-and-result-types.ts'
 import type { FetchHandler, ProgramOptions } from './program-types.ts'
 import { ownSites, userSite } from './stack-traces.ts'
@@ -19,14 +19,14 @@ export type Servers = readonly (readonly [address: string, handler: FetchHandler
 
 /** The parts of a run that the simulated fetch() uses. */
 interface RunContext {
-  /** The realm of the scenario, in which the servers run. */
-  readonly realm: Realm
-  workOf(name: string): OpenWork
+  /** The execution context of the scenario, in which the servers run. */
+  readonly executionContext: ExecutionContext
+  pendingCallsOf(name: string): PendingCalls
 }
 
 /** One call of fetch(). */
 interface Call {
-  readonly realm: Realm
+  readonly executionContext: ExecutionContext
   readonly request: Request
   readonly handler: FetchHandler
   readonly fault: FaultOf<'fetch'> | undefined
@@ -67,11 +67,11 @@ export function lacksServer([input]: FetchArguments): [what: string, advice: str
 }
 
 /** The servers of one run. */
-export class Internet {
+export class SimulatedFetch {
   readonly #context: RunContext
   /** The active faults, oldest first. If several hit a machine, the newest applies. */
   #faults: FaultOf<'fetch'>[] = []
-  #hits: (Omit<HitRequest, 'sites' | 'isAwaited'> & { readonly work: Work })[] = []
+  #hits: (Omit<HitRequest, 'sites' | 'isAwaited'> & { readonly work: TrackedCall })[] = []
 
   constructor(context: RunContext) {
     this.#context = context
@@ -97,8 +97,13 @@ export class Internet {
   }
 
   /** @param method the function that the program has called. */
-  fetch(realm: Realm, servers: Servers, method: unknown, args: FetchArguments): Promise<Response> {
-    const { name } = realm
+  fetch(
+    executionContext: ExecutionContext,
+    servers: Servers,
+    method: unknown,
+    args: FetchArguments,
+  ): Promise<Response> {
+    const { name } = executionContext
     let request: Request
     try {
       request = new Request(...args)
@@ -117,7 +122,7 @@ export class Internet {
     const answer = new Promise<Response>((resolve, reject) => {
       // Prefer the caller's signal, because `request.signal` stops following it once the Request is garbage-collected.
       const signal = args[1]?.signal ?? request.signal
-      const abort = (): unknown => realm.isOver || reject(signal.reason)
+      const abort = (): unknown => executionContext.isOver || reject(signal.reason)
       signal.addEventListener('abort', abort)
 
       const arrive = (response: Response): void => {
@@ -125,12 +130,14 @@ export class Internet {
         if (response.type === 'error') reject(withSite(networkError(fault), work.caller))
         else resolve(receivedOf(response, request.url, signal))
       }
-      this.#exchange({ realm, request, handler, fault }).then(arrive, reject)
+      this.#exchange({ executionContext, request, handler, fault }).then(arrive, reject)
     })
     const describe = (): string =>
-      `${request.method} ${withoutSecrets(request.url, realm.variables)}`
-    const work = this.#context.workOf(name).watch(answer, method, () => `fetch() of ${describe()}`)
-    realm.handlers.act(realm, {
+      `${request.method} ${withoutSecrets(request.url, executionContext.variables)}`
+    const work = this.#context
+      .pendingCallsOf(name)
+      .watch(answer, method, () => `fetch() of ${describe()}`)
+    executionContext.handlers.act(executionContext, {
       kind: 'request',
       method,
       id: request.method,
@@ -150,14 +157,14 @@ export class Internet {
   }
 
   get #now(): number {
-    return this.#context.realm.clock.now()
+    return this.#context.executionContext.clock.now()
   }
 
   /** Uses the timers of the calling process, so a crash loses a request that is still in flight, and any response. */
-  async #exchange({ realm, request, handler, fault }: Call): Promise<Response> {
+  async #exchange({ executionContext, request, handler, fault }: Call): Promise<Response> {
     const heldMs = fault?.how === 'delay' ? fault.at + fault.ms - this.#now : 0
     const travel = (): Promise<void> =>
-      new Promise((resolve) => realm.clock.schedule(LATENCY_MS + heldMs / 2, resolve))
+      new Promise((resolve) => executionContext.clock.schedule(LATENCY_MS + heldMs / 2, resolve))
     const { url, method, headers, signal } = request
     const body = request.body && (await request.arrayBuffer())
     await travel()
@@ -172,7 +179,7 @@ export class Internet {
 
   /** If the handler throws, the run fails with an error of the scenario, and the program gets no response. */
   #serve(handler: FetchHandler, request: Request): Promise<Response> {
-    const { realm } = this.#context
+    const { executionContext } = this.#context
     const serve = async (): Promise<Response> => {
       const response: unknown = await handler(request)
       if (response instanceof Response && !response.bodyUsed) return response
@@ -181,11 +188,13 @@ export class Internet {
         `the function for ${withoutSecrets(request.url)} has to return a new Response, not ${shown}`,
       )
     }
-    return new Promise((resolve) => realm.run(serve).then(resolve, (error) => realm.fail(error)))
+    return new Promise((resolve) =>
+      executionContext.run(serve).then(resolve, (error) => executionContext.fail(error)),
+    )
   }
 
   #refuse(text: string): Promise<never> {
-    this.#context.realm.handlers.refuse(new UsageError(text))
+    this.#context.executionContext.handlers.refuse(new UsageError(text))
     return new Promise(() => {})
   }
 }

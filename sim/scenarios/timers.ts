@@ -1,18 +1,21 @@
-// The timers of Node.js on the clock of a realm.
+// The timers of Node.js on the clock of an execution context.
 
 import { AsyncResource } from 'node:async_hooks'
 import type { TimerOptions } from 'node:timers'
-import type { Realm } from './execution-context.ts'
+import type { ExecutionContext } from './execution-context.ts'
 import type { Job } from './jobs/job.ts'
 
 const DELAY_MS_MAX = 2 ** 31 - 1
 
 /** The timers that a program has converted to numeric ids. The ids are negative, so that they never collide with real timers. */
-const numbered = new WeakMap<Realm, { readonly timers: Map<number, Timeout>; count: number }>()
+const numbered = new WeakMap<
+  ExecutionContext,
+  { readonly timers: Map<number, Timeout>; count: number }
+>()
 
-/** What setTimeout(), setInterval() and setImmediate() return in a realm. Stacks show its name, as in Node.js. */
+/** What setTimeout(), setInterval() and setImmediate() return in an execution context. Stacks show its name, as in Node.js. */
 export class Timeout {
-  readonly #realm: Realm
+  readonly #executionContext: ExecutionContext
   readonly #callback: () => void
   /** Undefined for an immediate. */
   readonly #delayMs: number | undefined
@@ -32,30 +35,30 @@ export class Timeout {
 
   /** @param kind a `deadline` is a timeout that cannot be cancelled, and is not meant to matter. */
   constructor(
-    realm: Realm,
+    executionContext: ExecutionContext,
     kind: 'timeout' | 'deadline' | 'interval' | 'immediate',
     act: () => void,
     ms = 1,
     given?: unknown,
   ) {
     const delayMs = ms * 1
-    this.#realm = realm
+    this.#executionContext = executionContext
     this.#callback = act
     this.#given = given
     this.#isJob = kind !== 'deadline'
     this.#repeats = kind === 'interval'
     if (kind !== 'immediate') {
       this.#delayMs = delayMs >= 1 && delayMs <= DELAY_MS_MAX ? Math.trunc(delayMs) : 1
-      realm.handlers.note(realm, () => `set a timer of ${this.#delayMs} ms`)
+      executionContext.handlers.note(executionContext, () => `set a timer of ${this.#delayMs} ms`)
     }
     this.refresh()
   }
 
   /** Finds the timer that was passed to clearTimeout() or its relatives. */
-  static of(given: unknown, realm: Realm | undefined): Timeout | undefined {
+  static of(given: unknown, executionContext: ExecutionContext | undefined): Timeout | undefined {
     if (given instanceof Timeout) return given
-    if (realm === undefined || typeof given === 'object') return undefined
-    return numbered.get(realm)?.timers.get(Number(given))
+    if (executionContext === undefined || typeof given === 'object') return undefined
+    return numbered.get(executionContext)?.timers.get(Number(given))
   }
 
   ref(): this {
@@ -73,8 +76,8 @@ export class Timeout {
   }
 
   refresh(): this {
-    if (this.#isClosed || this.#realm.isOver) return this
-    const { clock } = this.#realm
+    if (this.#isClosed || this.#executionContext.isOver) return this
+    const { clock } = this.#executionContext
     const setCount = ++this.#setCount
     const fire = () => {
       if (setCount === this.#setCount) this.#fire()
@@ -83,7 +86,8 @@ export class Timeout {
     // An immediate waits until the promises of earlier callbacks have resolved, also after a pause.
     if (this.#delayMs === undefined) clock.defer(fire)
     else this.#cancel = this.#set(this.#delayMs, fire)
-    if (this.#number !== undefined) numbered.get(this.#realm)?.timers.set(this.#number, this)
+    if (this.#number !== undefined)
+      numbered.get(this.#executionContext)?.timers.set(this.#number, this)
     return this
   }
 
@@ -100,8 +104,8 @@ export class Timeout {
   }
 
   [Symbol.toPrimitive](): number {
-    const known = numbered.get(this.#realm) ?? { timers: new Map(), count: 0 }
-    numbered.set(this.#realm, known)
+    const known = numbered.get(this.#executionContext) ?? { timers: new Map(), count: 0 }
+    numbered.set(this.#executionContext, known)
     this.#number ??= -++known.count
     if (!this.#isClosed) known.timers.set(this.#number, this)
     return this.#number
@@ -109,11 +113,11 @@ export class Timeout {
 
   /** @returns a function that cancels the timer. */
   #set(delayMs: number, fire: () => void): () => void {
-    const { clock, handlers } = this.#realm
+    const { clock, handlers } = this.#executionContext
     const start = (due: () => void) => clock.schedule(delayMs, () => clock.defer(due))
     if (!this.#isJob) return start(fire)
 
-    const { job, cancel } = handlers.jobs.set(this.#realm, {
+    const { job, cancel } = handlers.jobs.set(this.#executionContext, {
       delayMs,
       callback: this.#given,
       repeats: this.#repeats,
@@ -128,11 +132,14 @@ export class Timeout {
   #fire(): void {
     if (this.#repeats) this.refresh()
     else this.#forgetNumber()
-    this.#resource.runInAsyncScope(() => this.#realm.enter(() => this.#callback.call(this)))
+    this.#resource.runInAsyncScope(() =>
+      this.#executionContext.enter(() => this.#callback.call(this)),
+    )
   }
 
   #forgetNumber(): void {
-    if (this.#number !== undefined) numbered.get(this.#realm)?.timers.delete(this.#number)
+    if (this.#number !== undefined)
+      numbered.get(this.#executionContext)?.timers.delete(this.#number)
   }
 }
 
@@ -144,20 +151,20 @@ function abortError({ reason }: AbortSignal): Error {
 
 /** Like setTimeout() and setImmediate() of `node:timers/promises`. In a process that has ended, it never settles. */
 export function wait<Value>(
-  realm: Realm,
+  executionContext: ExecutionContext,
   kind: 'timeout' | 'immediate',
   { ms, value, signal }: TimerOptions & { readonly ms?: number | undefined; readonly value: Value },
 ): Promise<Value> {
   return new Promise((resolve, reject) => {
     const abort = () => {
       timer.close()
-      if (!realm.isOver) reject(abortError(signal as AbortSignal))
+      if (!executionContext.isOver) reject(abortError(signal as AbortSignal))
     }
     const finish = () => {
       signal?.removeEventListener('abort', abort)
       resolve(value)
     }
-    const timer = new Timeout(realm, kind, finish, ms)
+    const timer = new Timeout(executionContext, kind, finish, ms)
     if (signal?.aborted) abort()
     else signal?.addEventListener('abort', abort, { once: true })
   })
@@ -165,7 +172,7 @@ export function wait<Value>(
 
 /** Like setInterval() of `node:timers/promises`: a slow reader gets all ticks that it has missed. */
 export async function* ticks<Value>(
-  realm: Realm,
+  executionContext: ExecutionContext,
   { ms, value, signal }: TimerOptions & { readonly ms?: number | undefined; readonly value: Value },
 ): AsyncGenerator<Value> {
   let dueCount = 0
@@ -175,8 +182,8 @@ export async function* ticks<Value>(
     wake()
   }
 
-  const abort = () => realm.isOver || wake()
-  const timer = new Timeout(realm, 'interval', tick, ms)
+  const abort = () => executionContext.isOver || wake()
+  const timer = new Timeout(executionContext, 'interval', tick, ms)
   signal?.addEventListener('abort', abort, { once: true })
 
   try {

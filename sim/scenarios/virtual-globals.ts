@@ -1,4 +1,4 @@
-// Replaces the timers, clocks and random numbers of this thread by functions that ask for the current realm. Outside of a realm
+// Replaces the timers, clocks and random numbers of this thread by functions that ask for the current execution context. Outside of an execution context
 // they call the real ones. They stay installed, because modules keep the references that they took when they were imported.
 
 import { AsyncResource } from 'node:async_hooks'
@@ -12,7 +12,7 @@ import promises from 'node:timers/promises'
 import zlib from 'node:zlib'
 import { findCallersWith } from '../../src/base/socket-node.ts'
 import { watchWorkWith } from '../../src/base/work-observer.ts'
-import { currentRealm, outside, type Realm } from './execution-context.ts'
+import { currentExecutionContext, type ExecutionContext, outside } from './execution-context.ts'
 import { trackNodeTimers } from './jobs/node-timers.ts'
 import { replaceRareClocks } from './other-time-apis.ts'
 import { replaceKeys } from './seeded-crypto-keys.ts'
@@ -53,51 +53,61 @@ export function installVirtualGlobals(): void {
   replace(
     globalThis,
     'fetch',
-    (realm, args: FetchArguments, real) => realm.handlers.fetch(realm, fetch, args) ?? real(),
+    (executionContext, args: FetchArguments, real) =>
+      executionContext.handlers.fetch(executionContext, fetch, args) ?? real(),
   )
 
   noticeRealWork()
   findCallersWith(() => {
-    const realm = currentRealm()
-    realm?.handlers.useSockets?.()
-    return realm?.lyre
+    const executionContext = currentExecutionContext()
+    executionContext?.handlers.useSockets?.()
+    return executionContext?.lyre
   })
   watchWorkWith((...work) => {
-    const realm = currentRealm()
-    if (realm?.isOver === false) realm.handlers.begin(realm, ...work)
+    const executionContext = currentExecutionContext()
+    if (executionContext?.isOver === false)
+      executionContext.handlers.begin(executionContext, ...work)
   })
 
   syncBuiltinESMExports()
 }
 
 /**
- * Replaces a method by one that is virtual in a realm.
- * @param virtual gets the realm, the arguments, and a function that calls the real method, by default with the same arguments.
+ * Replaces a method by one that is virtual in an execution context.
+ * @param virtual gets the execution context, the arguments, and a function that calls the real method, by default with the same arguments.
  */
 function replace<Args extends unknown[]>(
   owner: object,
   key: string,
-  virtual: (realm: Realm, args: Args, real: (args?: unknown[]) => unknown) => unknown,
+  virtual: (
+    executionContext: ExecutionContext,
+    args: Args,
+    real: (args?: unknown[]) => unknown,
+  ) => unknown,
 ): void {
   const real = Reflect.get(owner, key) as AnyFunction
   function either(this: unknown, ...args: Args): unknown {
-    const realm = currentRealm()
-    if (realm === undefined) return Reflect.apply(real, this, args)
-    return virtual(realm, args, (given = args) => Reflect.apply(real, this, given))
+    const executionContext = currentExecutionContext()
+    if (executionContext === undefined) return Reflect.apply(real, this, args)
+    return virtual(executionContext, args, (given = args) => Reflect.apply(real, this, given))
   }
   const { prototype: _, ...members } = Object.getOwnPropertyDescriptors(real as object)
   const value = Object.defineProperties(either, members)
   if (!Reflect.set(owner, key, value)) Reflect.defineProperty(owner, key, { value })
 }
 
-/** Replaces a constant property by a getter that returns a virtual value inside a realm. */
-function replaceValue(owner: object, key: string, virtual: (realm: Realm) => unknown): void {
+/** Replaces a constant property by a getter that returns a virtual value inside an execution context. */
+function replaceValue(
+  owner: object,
+  key: string,
+  virtual: (executionContext: ExecutionContext) => unknown,
+): void {
   const real: unknown = Reflect.get(owner, key)
   Object.defineProperty(owner, key, {
     configurable: true,
     get() {
-      const realm = currentRealm()
-      return realm === undefined ? real : virtual(realm)
+      const executionContext = currentExecutionContext()
+      return executionContext === undefined ? real : virtual(executionContext)
     },
   })
 }
@@ -109,36 +119,40 @@ function replaceTimers(): void {
       ['setInterval', 'interval'],
       ['setImmediate', 'immediate'],
     ] as const) {
-      replace(owner, key, (realm, [callback, ...rest]: [Callback, ...unknown[]], real) => {
-        // Let Node.js throw its usual error.
-        if (typeof callback !== 'function') return real()
-        const ms = kind === 'immediate' ? undefined : (rest.shift() as number)
-        const timer: Timeout = new Timeout(
-          realm,
-          kind,
-          () => callback.apply(timer, rest),
-          ms,
-          callback,
-        )
-        return timer
-      })
+      replace(
+        owner,
+        key,
+        (executionContext, [callback, ...rest]: [Callback, ...unknown[]], real) => {
+          // Let Node.js throw its usual error.
+          if (typeof callback !== 'function') return real()
+          const ms = kind === 'immediate' ? undefined : (rest.shift() as number)
+          const timer: Timeout = new Timeout(
+            executionContext,
+            kind,
+            () => callback.apply(timer, rest),
+            ms,
+            callback,
+          )
+          return timer
+        },
+      )
     }
 
     for (const key of ['clearTimeout', 'clearInterval', 'clearImmediate'] as const) {
       const real = owner[key] as (timer: unknown) => void
       Reflect.set(owner, key, (given: unknown) => {
-        const timer = Timeout.of(given, currentRealm())
+        const timer = Timeout.of(given, currentExecutionContext())
         if (timer === undefined) real(given)
         else timer.close()
       })
     }
   }
 
-  replace(AbortSignal, 'timeout', (realm, [ms]: [number], real) => {
+  replace(AbortSignal, 'timeout', (executionContext, [ms]: [number], real) => {
     if (!Number.isInteger(ms) || ms < 0) return real()
     const controller = new AbortController()
     const reason = new DOMException('The operation was aborted due to timeout', 'TimeoutError')
-    new Timeout(realm, 'deadline', () => controller.abort(reason), ms)
+    new Timeout(executionContext, 'deadline', () => controller.abort(reason), ms)
     return controller.signal
   })
 }
@@ -146,55 +160,69 @@ function replaceTimers(): void {
 /** Virtualizes `node:timers/promises`. This also covers util.promisify() of the timer functions, which returns the same functions. */
 function replacePromisedTimers(): void {
   type Args = [ms?: number, value?: unknown, options?: TimerOptions]
-  replace(promises, 'setTimeout', (realm, [ms, value, options]: Args) =>
-    wait(realm, 'timeout', { ...options, ms, value }),
+  replace(promises, 'setTimeout', (executionContext, [ms, value, options]: Args) =>
+    wait(executionContext, 'timeout', { ...options, ms, value }),
   )
-  replace(promises, 'setInterval', (realm, [ms, value, options]: Args) =>
-    ticks(realm, { ...options, ms, value }),
+  replace(promises, 'setInterval', (executionContext, [ms, value, options]: Args) =>
+    ticks(executionContext, { ...options, ms, value }),
   )
-  replace(promises, 'setImmediate', (realm, [value, options]: [unknown?, TimerOptions?]) =>
-    wait(realm, 'immediate', { ...options, value }),
+  replace(
+    promises,
+    'setImmediate',
+    (executionContext, [value, options]: [unknown?, TimerOptions?]) =>
+      wait(executionContext, 'immediate', { ...options, value }),
   )
-  replace(promises.scheduler, 'wait', (realm, [ms, options]: [number, TimerOptions?]) =>
-    wait(realm, 'timeout', { ...options, ms, value: undefined }),
+  replace(promises.scheduler, 'wait', (executionContext, [ms, options]: [number, TimerOptions?]) =>
+    wait(executionContext, 'timeout', { ...options, ms, value: undefined }),
   )
-  replace(promises.scheduler, 'yield', (realm) => wait(realm, 'immediate', { value: undefined }))
+  replace(promises.scheduler, 'yield', (executionContext) =>
+    wait(executionContext, 'immediate', { value: undefined }),
+  )
 }
 
-function read(realm: Realm, clock: 'now' | 'wall' | 'uptime'): number {
-  realm.countSpin('reads the clock')
-  if (clock === 'wall') realm.handlers.jobs.noteReading(realm, 'instant')
-  return realm.clock[clock]()
+function read(executionContext: ExecutionContext, clock: 'now' | 'wall' | 'uptime'): number {
+  executionContext.countSpin('reads the clock')
+  if (clock === 'wall') executionContext.handlers.jobs.noteReading(executionContext, 'instant')
+  return executionContext.clock[clock]()
 }
 
 function replaceClocks(): void {
   const RealDate = Date
-  replace(RealDate, 'now', (realm) => read(realm, 'wall'))
+  replace(RealDate, 'now', (executionContext) => read(executionContext, 'wall'))
   // Use a proxy, so that `instanceof Date` stays true for dates that were created earlier, or by Node.js.
   globalThis.Date = new Proxy(RealDate, {
     apply: () => String(new Date()),
     construct(target, args, newTarget) {
-      const realm = args.length === 0 ? currentRealm() : undefined
-      realm?.handlers.readDate(realm)
-      const given = realm ? [read(realm, 'wall')] : withoutLocalTime(args)
+      const executionContext = args.length === 0 ? currentExecutionContext() : undefined
+      executionContext?.handlers.readDate(executionContext)
+      const given = executionContext ? [read(executionContext, 'wall')] : withoutLocalTime(args)
       return Reflect.construct(target, given, newTarget)
     },
   })
   RealDate.prototype.constructor = Date
 
-  replace(performance, 'now', (realm) => read(realm, 'now'))
+  replace(performance, 'now', (executionContext) => read(executionContext, 'now'))
   replaceValue(performance, 'timeOrigin', ({ clock }) => clock.wall() - Math.floor(clock.now()))
 
-  const nanoseconds = (realm: Realm) => BigInt(Math.round(read(realm, 'now') * 1_000)) * 1_000n
+  const nanoseconds = (executionContext: ExecutionContext) =>
+    BigInt(Math.round(read(executionContext, 'now') * 1_000)) * 1_000n
   replace(process.hrtime, 'bigint', nanoseconds)
-  replace(process, 'hrtime', (realm, [[seconds, rest] = [0, 0]]: [[number, number]?]) => {
-    const since = nanoseconds(realm) - BigInt(seconds) * 1_000_000_000n - BigInt(rest)
-    return [Number(since / 1_000_000_000n), Number(since % 1_000_000_000n)]
-  })
+  replace(
+    process,
+    'hrtime',
+    (executionContext, [[seconds, rest] = [0, 0]]: [[number, number]?]) => {
+      const since = nanoseconds(executionContext) - BigInt(seconds) * 1_000_000_000n - BigInt(rest)
+      return [Number(since / 1_000_000_000n), Number(since % 1_000_000_000n)]
+    },
+  )
 
   replaceFormats()
-  replace(os, 'uptime', (realm) => read(realm, 'uptime') / 1_000)
-  replace(process, 'uptime', (realm) => (read(realm, 'now') - realm.beganAt) / 1_000)
+  replace(os, 'uptime', (executionContext) => read(executionContext, 'uptime') / 1_000)
+  replace(
+    process,
+    'uptime',
+    (executionContext) => (read(executionContext, 'now') - executionContext.beganAt) / 1_000,
+  )
 }
 
 /** Makes Intl.DateTimeFormat use the virtual time when it is called without a date. */
@@ -217,36 +245,43 @@ function replaceFormats(): void {
 }
 
 /** From 0 to below 1, with 53 random bits. */
-function fraction({ random }: Realm): number {
+function fraction({ random }: ExecutionContext): number {
   return ((random.u32() >>> 5) * 2 ** 26 + (random.u32() >>> 6)) / 2 ** 53
 }
 
 /** Overwrites a buffer with seeded random bytes. The real function fills it first, so that Node.js validates the arguments. */
-function refill(realm: Realm, filled: unknown, offset = 0, count?: number): unknown {
+function refill(
+  executionContext: ExecutionContext,
+  filled: unknown,
+  offset = 0,
+  count?: number,
+): unknown {
   const view = ArrayBuffer.isView(filled) ? filled : new Uint8Array(filled as ArrayBuffer)
   const unit = (view as Partial<Uint8Array>).BYTES_PER_ELEMENT ?? 1
   const bytes = count === undefined ? view.byteLength - offset * unit : count * unit
-  new Uint8Array(view.buffer, view.byteOffset + offset * unit).set(realm.random.bytes(bytes))
+  new Uint8Array(view.buffer, view.byteOffset + offset * unit).set(
+    executionContext.random.bytes(bytes),
+  )
   return filled
 }
 
 /** Returns a result, or passes it to the last argument if that is a callback. */
 function answer(
-  realm: Realm,
+  executionContext: ExecutionContext,
   args: readonly unknown[],
   draw: (args: unknown[]) => unknown,
 ): unknown {
   const callback = args.at(-1)
   if (typeof callback !== 'function') return draw([...args])
   const result = draw(args.slice(0, -1))
-  new Timeout(realm, 'immediate', () => callback(null, result))
+  new Timeout(executionContext, 'immediate', () => callback(null, result))
   return undefined
 }
 
 function replaceRandomness(): void {
   replace(Math, 'random', fraction)
   const web = Object.getPrototypeOf(nodeCrypto.webcrypto) as object
-  replace(web, 'getRandomValues', (realm, _, real) => refill(realm, real()))
+  replace(web, 'getRandomValues', (executionContext, _, real) => refill(executionContext, real()))
   for (const owner of [web, nodeCrypto]) {
     replace(owner, 'randomUUID', ({ random }) =>
       'xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx'.replace(/[xy]/g, (digit) =>
@@ -258,28 +293,34 @@ function replaceRandomness(): void {
   replace(
     nodeCrypto,
     'randomFillSync',
-    (realm, [, offset, count]: [unknown, number?, number?], real) =>
-      refill(realm, real(), offset, count),
+    (executionContext, [, offset, count]: [unknown, number?, number?], real) =>
+      refill(executionContext, real(), offset, count),
   )
-  replace(nodeCrypto, 'randomFill', (realm, args) =>
-    answer(realm, args, (given) => Reflect.apply(nodeCrypto.randomFillSync, nodeCrypto, given)),
+  replace(nodeCrypto, 'randomFill', (executionContext, args) =>
+    answer(executionContext, args, (given) =>
+      Reflect.apply(nodeCrypto.randomFillSync, nodeCrypto, given),
+    ),
   )
-  replace(nodeCrypto, 'randomBytes', (realm, args, real) =>
-    answer(realm, args, (given) => refill(realm, real(given))),
+  replace(nodeCrypto, 'randomBytes', (executionContext, args, real) =>
+    answer(executionContext, args, (given) => refill(executionContext, real(given))),
   )
 
-  replace(nodeCrypto, 'randomInt', (realm, args, real) =>
-    answer(realm, args, (given) => {
+  replace(nodeCrypto, 'randomInt', (executionContext, args, real) =>
+    answer(executionContext, args, (given) => {
       real(given)
       const [min, max] = (given[1] === undefined ? [0, given[0]] : given) as [number, number]
-      return min + Math.floor(fraction(realm) * (max - min))
+      return min + Math.floor(fraction(executionContext) * (max - min))
     }),
   )
 }
 
-/** Stops virtual time until real work is done, and then schedules `done` in the realm. */
-function awaitWork(realm: Realm, work: Promise<unknown>, done: () => void): void {
-  realm.handlers.hold(work, () => realm.clock.defer(done))
+/** Stops virtual time until real work is done, and then schedules `done` in the execution context. */
+function awaitWork(
+  executionContext: ExecutionContext,
+  work: Promise<unknown>,
+  done: () => void,
+): void {
+  executionContext.handlers.hold(work, () => executionContext.clock.defer(done))
 }
 
 /** These functions run in the thread pool, and the real time that they take differs from run to run. */
@@ -287,9 +328,9 @@ function replaceThreadWork(): void {
   const subtle = Object.getPrototypeOf(nodeCrypto.subtle) as object
   for (const key of Object.getOwnPropertyNames(subtle)) {
     if (key === 'constructor') continue
-    replace(subtle, key, (realm, _, real) => {
+    replace(subtle, key, (executionContext, _, real) => {
       const work = outside(() => real()) as Promise<unknown>
-      return new Promise((resolve) => awaitWork(realm, work, () => resolve(work)))
+      return new Promise((resolve) => awaitWork(executionContext, work, () => resolve(work)))
     })
   }
 
@@ -298,7 +339,7 @@ function replaceThreadWork(): void {
     const isThreaded = (key: string) => `${key}Sync` in owner || key === 'sign' || key === 'verify'
     for (const key of Object.keys(owner).filter(isThreaded)) {
       if (key === 'randomFill') continue
-      replace(owner, key, (realm, args, real) => {
+      replace(owner, key, (executionContext, args, real) => {
         const callback = args.at(-1)
         if (typeof callback !== 'function') return real()
 
@@ -313,8 +354,8 @@ function replaceThreadWork(): void {
         }
 
         outside(() => real([...args.slice(0, -1), keep]))
-        const call = AsyncResource.bind(() => realm.enter(() => callback(...results)))
-        return awaitWork(realm, work, call)
+        const call = AsyncResource.bind(() => executionContext.enter(() => callback(...results)))
+        return awaitWork(executionContext, work, call)
       })
     }
   }
@@ -329,38 +370,43 @@ function replaceProcess(): void {
     [process, 'nextTick'],
     [globalThis, 'queueMicrotask'],
   ] as const) {
-    replace(owner, key, (realm, [callback, ...rest]: [Callback, ...unknown[]], real) => {
+    replace(owner, key, (executionContext, [callback, ...rest]: [Callback, ...unknown[]], real) => {
       if (typeof callback !== 'function') return real()
-      realm.countSpin('queues ticks or microtasks')
+      executionContext.countSpin('queues ticks or microtasks')
       const guarded = () => {
         try {
           callback(...rest)
         } catch (error) {
-          realm.fail(error)
+          executionContext.fail(error)
         }
       }
-      return key === 'nextTick' && realm.ticks.add(guarded) ? undefined : real([guarded])
+      return key === 'nextTick' && executionContext.ticks.add(guarded) ? undefined : real([guarded])
     })
   }
 
   for (const stream of [process.stdout, process.stderr]) {
-    replace(stream, 'write', (realm, [chunk, ...rest]: [string | Uint8Array, ...unknown[]]) => {
-      if (!realm.isOver) realm.handlers.print(realm, Buffer.from(chunk).toString())
-      const done = rest.at(-1)
-      if (typeof done === 'function') process.nextTick(done)
-      return true
-    })
+    replace(
+      stream,
+      'write',
+      (executionContext, [chunk, ...rest]: [string | Uint8Array, ...unknown[]]) => {
+        if (!executionContext.isOver)
+          executionContext.handlers.print(executionContext, Buffer.from(chunk).toString())
+        const done = rest.at(-1)
+        if (typeof done === 'function') process.nextTick(done)
+        return true
+      },
+    )
   }
 
-  replace(process, 'exit', (realm, [code]: [number?]) => {
+  replace(process, 'exit', (executionContext, [code]: [number?]) => {
     const error = new Error(`process.exit(${code ?? ''}) was called`)
-    realm.fail(error)
+    executionContext.fail(error)
     throw error
   })
 
   // Intercepts emit() instead of adding a listener, because the test runner's listeners would also get the rejection and fail the test.
-  replace(process, 'emit', (realm, [event, error], real) => {
-    if (event === 'unhandledRejection') realm.fail(error)
+  replace(process, 'emit', (executionContext, [event, error], real) => {
+    if (event === 'unhandledRejection') executionContext.fail(error)
     else if (event !== 'rejectionHandled') return real()
     return true
   })
@@ -381,16 +427,20 @@ function noticeRealWork(): void {
     [net.Socket.prototype, ['connect'], 'sockets'],
   ] as const) {
     for (const key of keys) {
-      replace(owner, key, (realm, _, real) => {
-        realm.handlers.beginRealIo(realm, what, true)
+      replace(owner, key, (executionContext, _, real) => {
+        executionContext.handlers.beginRealIo(executionContext, what, true)
         return real()
       })
     }
   }
-  replace(fs, 'openSync', (realm, [, flags = 'r']: [unknown, (string | number)?], real) => {
-    const { O_WRONLY, O_RDWR } = fs.constants
-    const writes = typeof flags === 'number' ? flags & (O_WRONLY | O_RDWR) : /[wa+]/.test(flags)
-    if (writes) realm.handlers.beginRealIo(realm, 'files', true)
-    return real()
-  })
+  replace(
+    fs,
+    'openSync',
+    (executionContext, [, flags = 'r']: [unknown, (string | number)?], real) => {
+      const { O_WRONLY, O_RDWR } = fs.constants
+      const writes = typeof flags === 'number' ? flags & (O_WRONLY | O_RDWR) : /[wa+]/.test(flags)
+      if (writes) executionContext.handlers.beginRealIo(executionContext, 'files', true)
+      return real()
+    },
+  )
 }

@@ -1,10 +1,10 @@
-// WebAssembly compiles in other threads, for a time that differs from run to run. Realms use the synchronous constructors instead.
+// WebAssembly compiles in other threads, for a time that differs from run to run. Execution contexts use the synchronous constructors instead.
 
 import type { Replace } from './other-time-apis.ts'
 
 type Constructor = new (...args: unknown[]) => object
 
-/** @param replace replaces a method by one that is virtual in a realm. */
+/** @param replace replaces a method by one that is virtual in an execution context. */
 export function replaceCompilers(replace: Replace): void {
   const api: { Module: Constructor; Instance: Constructor } | undefined = Reflect.get(
     globalThis,

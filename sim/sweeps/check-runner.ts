@@ -50,11 +50,11 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
   const junit = options.junit === undefined ? undefined : new JunitFile(options.junit, scenario)
 
   const stories: string[] = []
-  const lanes = Math.min(jobs, totals.of)
+  const runnerCount = Math.min(jobs, totals.of)
   try {
-    const pool = new WorkerPool({ entry: ownEntry(), scenario, count: lanes, hangMs, signal })
+    const pool = new WorkerPool({ entry: ownEntry(), scenario, count: runnerCount, hangMs, signal })
     await sweep(pool, totals, {
-      lanes,
+      runnerCount,
       budgetMs,
       jobOf: (seed) => ({ settings: settingsOf(seed) }),
       ended: (seed, outcome) => {

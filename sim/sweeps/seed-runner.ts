@@ -19,7 +19,7 @@ import {
   scheduleOf,
 } from './outcome.ts'
 import type { AnyProgress, AnyVerdict, Job } from './thread-messages.ts'
-import { type Audience, type RunThread, ScenarioRefused, ThreadEnded } from './worker-handle.ts'
+import { type Audience, ScenarioRefused, ThreadEnded, type WorkerHandle } from './worker-handle.ts'
 import type { WorkerPool } from './worker-pool.ts'
 
 /** The progress of shrinking a failure. */
@@ -55,11 +55,11 @@ const SHRINK_STEPS_MAX = { scenario: 30_000_000, workload: 1_000_000 }
 /** A run shorter than this may finish after the time budget is used up, so that even a tiny budget gives a result. */
 const LONG_RUN_MS = 5_000
 
-/** One worker slot of a sweep. It plays one run at a time, in parallel with the other lanes. */
-export class Lane {
+/** One worker slot of a sweep. It plays one run at a time, in parallel with the other runners. */
+export class SeedRunner {
   readonly #pool: WorkerPool
   readonly #untilMs: number
-  #thread: RunThread | undefined
+  #thread: WorkerHandle | undefined
 
   /** @param untilMs the virtual time at which runs stop early. */
   constructor(pool: WorkerPool, untilMs = Number.POSITIVE_INFINITY) {
@@ -227,7 +227,7 @@ export class Lane {
     }
   }
 
-  async #playIn(thread: RunThread, job: Job, listener: Audience): Promise<AnyVerdict> {
+  async #playIn(thread: WorkerHandle, job: Job, listener: Audience): Promise<AnyVerdict> {
     try {
       return await thread.play(job, this.#untilMs, listener)
     } catch (error) {

@@ -4,7 +4,7 @@
 import { describeInstant } from '../runs/faults/descriptions.ts'
 import type { Failure } from '../runs/schedule-shrinker.ts'
 import { endingOf, failureOf, type Outcome } from './outcome.ts'
-import { Lane } from './seed-runner.ts'
+import { SeedRunner } from './seed-runner.ts'
 import type { Job } from './thread-messages.ts'
 import type { Totals } from './totals.ts'
 import type { WorkerPool } from './worker-pool.ts'
@@ -12,7 +12,7 @@ import type { WorkerPool } from './worker-pool.ts'
 /** The runs of a sweep, and the callbacks for their results. */
 export interface SweepOptions {
   /** How many runs are played at the same time. */
-  readonly lanes: number
+  readonly runnerCount: number
   /** The time budget in real milliseconds. After it, long runs are interrupted and no new run starts, except the very first. */
   readonly budgetMs?: number | undefined
   /** Whether to play each seed twice, and not only some. */
@@ -24,7 +24,7 @@ export interface SweepOptions {
   progress?(shrinking: readonly number[]): void
   /** Gets a failure before it is shrunk. */
   found?(seed: number, failure: Failure): void
-  /** Gets the result of each seed, after `totals` has counted it. The lane waits for the promise. */
+  /** Gets the result of each seed, after `totals` has counted it. The runner waits for the promise. */
   ended(seed: number, outcome: Outcome): Promise<void> | void
 }
 
@@ -46,13 +46,15 @@ export async function sweep(
   options: SweepOptions,
 ): Promise<void> {
   const running = new Sweep(pool, totals, options)
-  const lanes = Array.from({ length: options.lanes }, () => running.play(new Lane(pool)))
+  const runners = Array.from({ length: options.runnerCount }, () =>
+    running.play(new SeedRunner(pool)),
+  )
   try {
-    await Promise.all(lanes)
+    await Promise.all(runners)
     await running.end()
   } finally {
     await pool.end()
-    await Promise.allSettled(lanes)
+    await Promise.allSettled(runners)
   }
 }
 
@@ -78,12 +80,12 @@ class Sweep {
     this.#next = totals.seeds.first
   }
 
-  async play(lane: Lane): Promise<void> {
+  async play(seedRunner: SeedRunner): Promise<void> {
     const { first, last } = this.#totals.seeds
     while (this.#next <= last && !this.#pool.isEnded && !this.#isStopped) {
       if (this.#isLate() && this.#next > first) break
       const seed = this.#next++
-      const outcome = await this.#playSeed(lane, seed)
+      const outcome = await this.#playSeed(seedRunner, seed)
       if (outcome.type === 'interrupted') break
       // Stop the sweep: a program that hangs or runs out of memory would do so with most seeds, each time slowly.
       if (outcome.type === 'died' && this.#pool.scenario !== undefined) this.#isStopped = true
@@ -103,13 +105,13 @@ class Sweep {
     await this.#options.ended(seeds.first, { type: 'died', reason })
   }
 
-  async #playSeed(lane: Lane, seed: number): Promise<Outcome> {
+  async #playSeed(seedRunner: SeedRunner, seed: number): Promise<Outcome> {
     const { jobOf, twice = false } = this.#options
     const progress = () => this.#options.progress?.([...this.#shrinking])
     const { running, seeds } = this.#totals
 
     running.set(seed, undefined)
-    const playing = lane.play(
+    const playing = seedRunner.play(
       jobOf(seed),
       {
         progress: (seen) => {
@@ -128,7 +130,7 @@ class Sweep {
 
     if (isExamined) {
       this.#shrinking.add(seed)
-      outcome = await lane.examine(outcome, {
+      outcome = await seedRunner.examine(outcome, {
         runsMax: this.#options.shrinkRunsMax,
         isLate: () => this.#isLate(),
         began: (failure) => this.#options.found?.(seed, failure),
@@ -139,7 +141,7 @@ class Sweep {
 
     if (endingOf(outcome) !== 'nondeterministic' || this.#isExplained) return outcome
     this.#isExplained = true
-    return await lane.explain(outcome)
+    return await seedRunner.explain(outcome)
   }
 
   /** Decides whether to examine a seed's failure. It waits for earlier seeds, because only each check's lowest failing seeds qualify. */

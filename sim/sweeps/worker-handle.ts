@@ -29,7 +29,8 @@ export interface Audience {
 }
 
 /** How to start a thread. */
-export interface ThreadOptions extends Pick<Setup, 'scenario' | 'compiler' | 'project' | 'built'> {
+export interface WorkerHandleOptions
+  extends Pick<Setup, 'scenario' | 'compiler' | 'project' | 'built'> {
   /** The file that calls playTasks(). */
   readonly entry: string
   readonly heapMib: number
@@ -73,12 +74,12 @@ const HANGS: Readonly<Record<Hang, string>> = {
 const HANG_ADVICE = 'If it only needs longer, raise --hang, or hangMs of check().'
 
 /** A thread. It does one thing at a time: first it loads, then it plays. */
-export class RunThread {
+export class WorkerHandle {
   /** Resolves when the thread can play. @throws ScenarioRefused, ThreadEnded */
   readonly loaded: Promise<unknown>
   readonly #shared = new Int32Array(new SharedArrayBuffer(4 * Object.keys(SHARED).length))
   readonly #worker: Worker | LocalWorker
-  readonly #options: ThreadOptions
+  readonly #options: WorkerHandleOptions
   readonly #createdAt = performance.now()
   #hangMs: number | undefined
   #watchdog: Watchdog | undefined
@@ -86,7 +87,7 @@ export class RunThread {
   #work: { resolve(verdict?: AnyVerdict): void; reject(error: Error): void } | undefined
   #ended: Error | undefined
 
-  constructor(options: ThreadOptions) {
+  constructor(options: WorkerHandleOptions) {
     const { scenario, compiler, project, built } = options
     this.#options = options
     const bundled = [...options.bundled.values()]
@@ -206,7 +207,7 @@ export class RunThread {
   }
 }
 
-function startWorker(setup: Setup, { entry, heapMib }: ThreadOptions): Worker {
+function startWorker(setup: Setup, { entry, heapMib }: WorkerHandleOptions): Worker {
   shareDebugging()
   // Mute a scenario's thread. What the file prints on import would appear once per thread, and
   // between lines of JSON output.

@@ -10,7 +10,7 @@ import type { SharedBuild } from '../scenarios/files/bundle/shared-builds.ts'
 import { projectFileNear } from '../scenarios/project/lookup.ts'
 import { type Compiler, compilersFor, resolveFrom } from './scenario-loader.ts'
 import { WATCH_GAP_MS } from './watchdog.ts'
-import { RunThread, ScenarioRefused, ThreadEnded } from './worker-handle.ts'
+import { ScenarioRefused, ThreadEnded, WorkerHandle } from './worker-handle.ts'
 
 /** What the threads of a pool play. */
 export interface PoolOptions {
@@ -49,7 +49,7 @@ export class WorkerPool {
   readonly #heapMib: number
   /** Limit on the process's resident size. It catches leaked buffers, which do not count towards the heap limit. */
   readonly #rssBytesMax: number
-  readonly #threads = new Set<RunThread>()
+  readonly #threads = new Set<WorkerHandle>()
   /** The builds that have begun, by their project files. */
   readonly #builds = new Map<string, Promise<void>>()
   readonly #built: string[] = []
@@ -96,7 +96,7 @@ export class WorkerPool {
    * Starts a thread in which no run has been played.
    * @throws UsageError if the scenario cannot be loaded, ThreadEnded if the pool has ended.
    */
-  async open(): Promise<RunThread> {
+  async open(): Promise<WorkerHandle> {
     if (this.#isEnded) throw new ThreadEnded('it was interrupted')
 
     const compilers = this.#compilers
@@ -109,7 +109,7 @@ export class WorkerPool {
     if (unbuilt !== undefined) await this.build(unbuilt)
 
     const built = this.#options.build && [...this.#built]
-    const thread = new RunThread({
+    const thread = new WorkerHandle({
       entry: this.#entry,
       scenario: this.#scenario,
       project,

@@ -32,7 +32,7 @@ const LINES_WAITING_MAX = 4
 /** Takes the place of a scenario if the user has given only a project file. */
 const PROJECT_ALONE: Scenario = { define: ({ project }) => project(), options: { time: 'random' } }
 
-/** The connection to the `RunThread`. */
+/** The connection to the `WorkerHandle`. */
 interface Port {
   on(event: 'message', listener: (task: Task) => void): unknown
   postMessage(message: ThreadMessage): void

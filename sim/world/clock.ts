@@ -11,7 +11,7 @@ export interface ClockEntry {
 }
 
 /** A resettable timer that calls a function. */
-export class ResettableTimer implements ClockEntry {
+export class ClockTimer implements ClockEntry {
   at = Number.POSITIVE_INFINITY
   queuedAt = Number.POSITIVE_INFINITY
   readonly run: () => void
@@ -53,8 +53,8 @@ export class VirtualClock {
   }
 
   /** Calls a function once, after a delay in microseconds. */
-  after(delayUs: number, run: () => void): ResettableTimer {
-    const timer = new ResettableTimer(run)
+  after(delayUs: number, run: () => void): ClockTimer {
+    const timer = new ClockTimer(run)
     this.set(timer, this.nowUs + delayUs)
     return timer
   }

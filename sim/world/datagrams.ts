@@ -12,14 +12,14 @@ import type { ClockEntry } from './clock.ts'
 import type { SimulatedNode } from './history.ts'
 import type { Path, PathSettings } from './links.ts'
 import type {
-  Card,
+  NetworkCard,
   OpenSocket,
   Process,
   SentDatagram,
   SimulatedMachine,
   Subnet,
 } from './network.ts'
-import type { Air, Packet } from './wifi/shared-channel.ts'
+import type { Packet, SharedChannel } from './wifi/shared-channel.ts'
 import { fragmentCount, sendDatagram } from './wifi/udp.ts'
 
 /** The longest datagram of UDP over IPv4. */
@@ -32,7 +32,7 @@ const WAITING_COST_BYTES = 576
 const GROUP = /^2(2[4-9]|3\d)\./
 
 /** A UDP socket of a process. */
-export class VirtualSocket implements DatagramSocket, OpenSocket {
+export class VirtualDatagramSocket implements DatagramSocket, OpenSocket {
   readonly process: Process
   readonly address: string
   readonly port: number
@@ -126,12 +126,12 @@ export class VirtualSocket implements DatagramSocket, OpenSocket {
   }
 
   /** Receives the broadcasts of a card's subnet from now on. */
-  enter({ subnet: { listeners } }: Card): void {
+  enter({ subnet: { listeners } }: NetworkCard): void {
     listeners.set(this.port, [...(listeners.get(this.port) ?? []), this])
   }
 
   /** Stops receiving the broadcasts of a card's subnet. */
-  leave({ subnet: { listeners } }: Card): void {
+  leave({ subnet: { listeners } }: NetworkCard): void {
     const others = listeners.get(this.port)?.filter((other) => other !== this) ?? []
     if (others.length > 0) listeners.set(this.port, others)
     else listeners.delete(this.port)
@@ -171,7 +171,7 @@ export class VirtualSocket implements DatagramSocket, OpenSocket {
   }
 
   /** Chooses the network card through which to send to an address. */
-  #cardTo(address: string): Card {
+  #cardTo(address: string): NetworkCard {
     const { machine, network } = this.process
     const [first] = machine.cards
     if (machine.cards.length === 1) return first
@@ -193,14 +193,14 @@ export class VirtualSocket implements DatagramSocket, OpenSocket {
 class DatagramInFlight implements ClockEntry {
   at = Number.POSITIVE_INFINITY
   queuedAt = Number.POSITIVE_INFINITY
-  readonly socket: VirtualSocket
+  readonly socket: VirtualDatagramSocket
   readonly datagram: number
   readonly sender: SimulatedNode
   readonly from: Address
   readonly to: Address
   readonly bytes: Uint8Array
   readonly #machine: SimulatedMachine
-  readonly card: Card
+  readonly card: NetworkCard
   /** The subnet of the card when the datagram was sent, because the card may have moved. */
   readonly #subnet: Subnet
   /** Only for broadcasts: the receivers are all machines on the subnet whose link has these settings. */
@@ -209,12 +209,12 @@ class DatagramInFlight implements ClockEntry {
   #receiver: SimulatedMachine | undefined
 
   constructor(
-    socket: VirtualSocket,
+    socket: VirtualDatagramSocket,
     about: {
       readonly bytes: Uint8Array
       readonly from: Address
       readonly to: Address
-      readonly card: Card
+      readonly card: NetworkCard
     },
     datagram?: number,
   ) {
@@ -232,12 +232,12 @@ class DatagramInFlight implements ClockEntry {
   toOne(): void {
     const { network } = this.socket.process
     const receiver = network.machineAt(this.to.address, this.#machine)
-    const { air } = this.#subnet
+    const { channel } = this.#subnet
     this.#receiver = receiver
-    if (air === undefined || receiver === this.#machine) this.#travelToOne()
+    if (channel === undefined || receiver === this.#machine) this.#travelToOne()
     else {
-      const to = receiver && network.cardAt(this.to.address)?.subnet.air?.stationOf(receiver)
-      this.#cross(air, to, () => this.#travelToOne())
+      const to = receiver && network.cardAt(this.to.address)?.subnet.channel?.stationOf(receiver)
+      this.#cross(channel, to, () => this.#travelToOne())
     }
   }
 
@@ -248,8 +248,8 @@ class DatagramInFlight implements ClockEntry {
   }
 
   /** Sends the datagram over WiFi, and then calls `travel` for the rest of its way. */
-  #cross(air: Air, to: Packet['to'], travel: () => void): void {
-    sendDatagram(this, { from: air.stationOf(this.#machine), to }, (reason) => {
+  #cross(channel: SharedChannel, to: Packet['to'], travel: () => void): void {
+    sendDatagram(this, { from: channel.stationOf(this.#machine), to }, (reason) => {
       if (reason === undefined) travel()
       else this.drop(undefined, reason)
     })
@@ -263,15 +263,15 @@ class DatagramInFlight implements ClockEntry {
 
   /** Sends a broadcast. On WiFi, the sender's own machine gets it by loopback. */
   toAll(): void {
-    const { air } = this.#subnet
-    if (air === undefined) {
+    const { channel } = this.#subnet
+    if (channel === undefined) {
       this.#travelToAll()
       return
     }
     if (this.#machine.sockets.has(this.to.port)) {
       new DatagramInFlight(this.socket, this, this.datagram).toItself()
     }
-    this.#cross(air, 'all', () => this.#travelToAll())
+    this.#cross(channel, 'all', () => this.#travelToAll())
   }
 
   /** Sends one copy of a broadcast per distinct link setting, because receivers with the same settings get it at the same time. */
@@ -345,8 +345,9 @@ class DatagramInFlight implements ClockEntry {
   /** Handles the arrival at a socket. If the receiver's radio is in power saving, delivery waits until the radio wakes up. */
   #arrive(socket: OpenSocket): void {
     const { network, machine } = socket.process
-    if (this.#subnet.air !== undefined) {
-      if (this.#link === undefined || this.#isHeard(this.#subnet.air, socket)) this.#reach(socket)
+    if (this.#subnet.channel !== undefined) {
+      if (this.#link === undefined || this.#isHeard(this.#subnet.channel, socket))
+        this.#reach(socket)
       return
     }
     if (machine.powerSaveUs === 0 || machine === this.#machine) {
@@ -358,10 +359,10 @@ class DatagramInFlight implements ClockEntry {
   }
 
   /** Whether a station receives a broadcast that the access point sends. */
-  #isHeard(air: Air, { process }: OpenSocket): boolean {
+  #isHeard(channel: SharedChannel, { process }: OpenSocket): boolean {
     if (process.machine === this.#machine) return false
     for (let count = fragmentCount(this); count > 0; count--) {
-      if (!air.losesBroadcast()) continue
+      if (!channel.losesBroadcast()) continue
       this.drop(process.node, 'loss')
       return false
     }

@@ -13,14 +13,14 @@ import type {
   Timer,
 } from '../../src/host/host.ts'
 import { createCiphers, mix } from './ciphers.ts'
-import { ResettableTimer, type VirtualClock } from './clock.ts'
-import { VirtualSocket } from './datagrams.ts'
+import { ClockTimer, type VirtualClock } from './clock.ts'
+import { VirtualDatagramSocket } from './datagrams.ts'
 import { createFileSystem } from './disk/file-system.ts'
 import { VirtualMulticastDnsSocket } from './mdns.ts'
 import type { Process, SimulatedMachine } from './network.ts'
 import type { Random } from './random.ts'
 import type { EndHandlers } from './tcp-chunks.ts'
-import { End } from './tcp-connections.ts'
+import { TcpSocket } from './tcp-connections.ts'
 import { Server } from './tcp-servers.ts'
 
 /**
@@ -36,7 +36,7 @@ export function createHost(
   return {
     clock: createClock(process),
     datagrams: {
-      open: async (options, handlers) => new VirtualSocket(process, options, handlers),
+      open: async (options, handlers) => new VirtualDatagramSocket(process, options, handlers),
     },
     streams: {
       async listen(at, accept) {
@@ -52,7 +52,7 @@ export function createHost(
         }
       },
       connect: (to, handlers: StreamHandlers) =>
-        End.dial(process, to).setHandlers(handlers as EndHandlers),
+        TcpSocket.dial(process, to).setHandlers(handlers as EndHandlers),
     },
     multicastDns: {
       async open(options, handlers) {
@@ -117,14 +117,14 @@ function createClock(process: Process): Required<Clock> {
 class VirtualTimer implements Timer {
   readonly #clock: VirtualClock
   readonly #machine: SimulatedMachine
-  readonly #timer: ResettableTimer
+  readonly #timer: ClockTimer
   #at = Number.POSITIVE_INFINITY
   #stopCount = 0
 
   constructor(process: Process, clock: VirtualClock, callback: () => void) {
     this.#clock = clock
     this.#machine = process.machine
-    this.#timer = new ResettableTimer(() =>
+    this.#timer = new ClockTimer(() =>
       process.run(() => {
         // After a pause, an earlier queued callback may have cancelled this timer.
         if (this.#at === Number.POSITIVE_INFINITY) return

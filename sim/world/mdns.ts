@@ -9,7 +9,7 @@ import type {
   MulticastDnsOptions,
   MulticastDnsSocket,
 } from '../../src/host/host.ts'
-import { VirtualSocket } from './datagrams.ts'
+import { VirtualDatagramSocket } from './datagrams.ts'
 import type { Process } from './network.ts'
 
 /** The multicast DNS socket of a process. */
@@ -17,9 +17,9 @@ export class VirtualMulticastDnsSocket implements MulticastDnsSocket {
   readonly isGroupOnly = true
   readonly #process: Process
   readonly #address: Address
-  readonly #listener: VirtualSocket
+  readonly #listener: VirtualDatagramSocket
   /** The sending socket. It is bound to the interface's address, so that it sends on that interface and fails if the interface is gone. */
-  readonly #sender: VirtualSocket
+  readonly #sender: VirtualDatagramSocket
 
   /** @throws NetworkError if the address or port is not available. */
   constructor(
@@ -37,8 +37,8 @@ export class VirtualMulticastDnsSocket implements MulticastDnsSocket {
     }
     this.#process = process
     this.#address = { address, port }
-    this.#sender = new VirtualSocket(process, { address, ...shared }, each)
-    this.#listener = new VirtualSocket(process, { address: '0.0.0.0', ...shared }, each)
+    this.#sender = new VirtualDatagramSocket(process, { address, ...shared }, each)
+    this.#listener = new VirtualDatagramSocket(process, { address: '0.0.0.0', ...shared }, each)
   }
 
   send(packet: MdnsPacket, to?: Address): void {

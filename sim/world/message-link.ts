@@ -21,7 +21,7 @@ import {
   type LinkOwner,
   STRANGER_BYTES_MAX,
 } from '../../src/node/transport/link.ts'
-import type { End } from './tcp-connections.ts'
+import type { TcpSocket } from './tcp-connections.ts'
 
 /** The first data of a link, like READY in ZMTP: the node's uuid, and the session that it begins or resumes. */
 interface Greeting {
@@ -64,7 +64,7 @@ export function messageLinks(
   return (owner, connection, dial) => {
     const link = new MessageLink(owner, connection, { ...options, contactWith })
     if (connection > 0) link.greet(greetingOf(options, dial?.continues, random))
-    link.excuse(clock.now())
+    link.restartDeadline(clock.now())
     return link
   }
 }
@@ -197,7 +197,7 @@ class MessageLink extends Link {
     if ('content' in message && message.content.length >= messageFramesMax) {
       return closed('zmtp.md 3.4', 'a message of too many frames')
     }
-    const end = this.stream as End
+    const end = this.stream as TcpSocket
     end.process.network.history.message('delivered', end.incoming, message)
     this.messageBytes = bytes
     return message
@@ -258,7 +258,7 @@ class MessageLink extends Link {
   /** Sends a control chunk at once, or queues it behind messages that are still waiting. */
   #sendControl(control: Control, bytes: number): void {
     const chunk: Chunk = { message: undefined, control, bytes }
-    if (this.#output === undefined) (this.stream as End).send(chunk, bytes)
+    if (this.#output === undefined) (this.stream as TcpSocket).send(chunk, bytes)
     else this.#queue(chunk)
   }
 
@@ -273,7 +273,7 @@ class MessageLink extends Link {
     if (chunks === undefined) return
     this.#output = undefined
     this.outputBytes = 0
-    const end = this.stream as End
+    const end = this.stream as TcpSocket
     const { history } = end.process.network
     for (const chunk of chunks) {
       if (chunk.message !== undefined) history.message('written', end, chunk.message)
@@ -292,7 +292,7 @@ class MessageLink extends Link {
     this.unreadBytes = 0
   }
 
-  excuse(now: number): void {
+  restartDeadline(now: number): void {
     if (this.#isReady) return
     const { zmtp } = this.#options
     this.#deadline = now + (this.connection > 0 ? dialTimeoutMs(zmtp) : zmtp.handshakeTimeoutMs)

@@ -15,7 +15,7 @@ import type { Random } from './random.ts'
 import { Slab } from './slab-allocator.ts'
 import type { EndHandlers } from './tcp-chunks.ts'
 import type { WifiSettings } from './wifi/settings.ts'
-import { Air } from './wifi/shared-channel.ts'
+import { SharedChannel } from './wifi/shared-channel.ts'
 
 /** The range of ports that the system chooses itself. */
 const PORT_MIN = 32_768
@@ -39,7 +39,7 @@ export interface Subnet {
   /** Whether its switch works. Without it, nothing gets from one machine to another. */
   isUp: boolean
   /** Its access point. Undefined without WiFi. */
-  readonly air: Air | undefined
+  readonly channel: SharedChannel | undefined
 }
 
 /** How many addresses a subnet has, including the network and broadcast addresses. */
@@ -52,7 +52,7 @@ function lowBytesOf(number: number): string {
 }
 
 /** A network card: it connects a machine to a subnet. */
-export class Card {
+export class NetworkCard {
   readonly name: string
   subnet: Subnet
   address: string
@@ -90,13 +90,13 @@ export class SimulatedMachine {
   /** Whether the whole machine sleeps. Then it receives nothing, and its clock stands still. */
   isSuspended = false
   /** One card for each subnet. `address` and `subnet` belong to the first one. */
-  readonly cards: readonly [Card, ...Card[]]
+  readonly cards: readonly [NetworkCard, ...NetworkCard[]]
   #port = PORT_MIN - 1
   #sleptAtMs = 0
 
   constructor(
     identity: { readonly index: number; readonly name: string },
-    cards: readonly [Card, ...Card[]],
+    cards: readonly [NetworkCard, ...NetworkCard[]],
     random: Random,
     clock: MachineClock,
   ) {
@@ -284,8 +284,8 @@ export interface OpenSocket {
   readonly shared: boolean
   readonly multicast: string | null
   receive(datagram: SentDatagram): void
-  enter(card: Card): void
-  leave(card: Card): void
+  enter(card: NetworkCard): void
+  leave(card: NetworkCard): void
   wake(): void
   vanish(): void
 }
@@ -304,7 +304,7 @@ export interface OpenServer {
 export interface OpenConnection {
   /** The indexes of both machines. */
   readonly path: { readonly from: number; readonly to: number }
-  usesCard(card: Card): boolean
+  usesCard(card: NetworkCard): boolean
   blackhole(): void
   retry(): void
   reset(afterBytes?: number): void
@@ -347,7 +347,7 @@ export class SimulatedNetwork {
   readonly #byName = new Map<string, SimulatedMachine>()
   readonly #byAddress = new Map<
     string,
-    { readonly machine: SimulatedMachine; readonly card: Card }
+    { readonly machine: SimulatedMachine; readonly card: NetworkCard }
   >()
   readonly #blocked = new Set<OpenConnection>()
   readonly #fork = (path: Path, concern: string): Random => {
@@ -410,7 +410,7 @@ export class SimulatedNetwork {
 
     const cards = wanted.map((subnetName, number) => {
       const subnet = this.#subnet(subnetName)
-      return new Card(`eth${number}`, subnet, this.#freeAddress(subnet))
+      return new NetworkCard(`eth${number}`, subnet, this.#freeAddress(subnet))
     })
 
     const index = this.machines.length
@@ -418,7 +418,7 @@ export class SimulatedNetwork {
     const random = this.#random.fork(`machine ${unnamed}`)
     const machine = new SimulatedMachine(
       { index, name: unnamed },
-      cards as [Card, ...Card[]],
+      cards as [NetworkCard, ...NetworkCard[]],
       random,
       new MachineClock(this.#startMs),
     )
@@ -440,12 +440,12 @@ export class SimulatedNetwork {
   }
 
   /** Finds the card with an address. */
-  cardAt(address: string): Card | undefined {
+  cardAt(address: string): NetworkCard | undefined {
     return this.#byAddress.get(address)?.card
   }
 
   /** Chooses the card for data to another machine: one on the same subnet, or any if there are routers. */
-  cardTo({ cards }: SimulatedMachine, far: Card | undefined): Card {
+  cardTo({ cards }: SimulatedMachine, far: NetworkCard | undefined): NetworkCard {
     const [first] = cards
     if (cards.length === 1) return first
     const near = cards.filter(({ subnet }) => subnet === far?.subnet)
@@ -457,7 +457,7 @@ export class SimulatedNetwork {
    * Changes the address of a card.
    * @throws UsageError if the address is on no subnet, or in use.
    */
-  move(machine: SimulatedMachine, card: Card, address: string): void {
+  move(machine: SimulatedMachine, card: NetworkCard, address: string): void {
     const subnet = [...this.subnets.values()].find(({ index, bits = 16 }) =>
       isNear(address, `10.${index}.0.0`, bits),
     )
@@ -486,7 +486,7 @@ export class SimulatedNetwork {
    * Unplugs the cable of a card, or plugs it in.
    * @returns whether that changed anything.
    */
-  plug(machine: SimulatedMachine, card: Card, isUp: boolean): boolean {
+  plug(machine: SimulatedMachine, card: NetworkCard, isUp: boolean): boolean {
     if (card.isUp === isUp) return false
     for (const process of machine.processes) {
       for (const socket of process.sockets) {
@@ -621,8 +621,9 @@ export class SimulatedNetwork {
           powerSaveUs > 0 && up && cards.some((card) => card.isUp && card.subnet === subnet),
       )
     const random = this.#random.fork(`air of ${name}`)
-    const air = this.wifi && new Air(this.wifi, { clock: this.clock, random, hasSleeper })
-    const subnet: Subnet = { name, index, broadcast, listeners, hostCount: 0, isUp: true, air }
+    const channel =
+      this.wifi && new SharedChannel(this.wifi, { clock: this.clock, random, hasSleeper })
+    const subnet: Subnet = { name, index, broadcast, listeners, hostCount: 0, isUp: true, channel }
     this.subnets.set(name, subnet)
     return subnet
   }

@@ -1,7 +1,7 @@
 // Finds the network cards and the path that a new connection uses.
 
 import type { Path } from './links.ts'
-import type { Card, SimulatedMachine, SimulatedNetwork } from './network.ts'
+import type { NetworkCard, SimulatedMachine, SimulatedNetwork } from './network.ts'
 import type { Station } from './wifi/shared-channel.ts'
 
 /** A placeholder for both network cards of a connection that stays within one machine. */
@@ -11,16 +11,16 @@ const INSIDE = { connected: true, address: '' }
 export interface Route {
   readonly path: Path
   /** The network card on this side. */
-  readonly near: Card | typeof INSIDE
+  readonly near: NetworkCard | typeof INSIDE
   /** The network card on the other side. */
-  readonly far: Card | typeof INSIDE
+  readonly far: NetworkCard | typeof INSIDE
   /** Whether no data gets through, because no machine has the address, or because there is no way to it. */
   readonly isDead: boolean
 }
 
 /** The WiFi station of a machine's network card. Undefined without WiFi, and for a connection within one machine. */
 export function stationAt(card: Route['near'], machine: SimulatedMachine): Station | undefined {
-  return 'subnet' in card ? card.subnet.air?.stationOf(machine) : undefined
+  return 'subnet' in card ? card.subnet.channel?.stationOf(machine) : undefined
 }
 
 /** Finds the route from a machine to an address. */

@@ -5,7 +5,7 @@ import type { Address, Stream } from '../../src/host/host.ts'
 import type { ClockEntry } from './clock.ts'
 import type { SimulatedNode } from './history.ts'
 import type { Path } from './links.ts'
-import type { Card, Process, SimulatedMachine } from './network.ts'
+import type { NetworkCard, Process, SimulatedMachine } from './network.ts'
 import {
   DATA_RETRY_TIMES,
   DIAL_RETRY_TIMES,
@@ -16,13 +16,13 @@ import {
 import { type Route, routeTo, stationAt } from './routes.ts'
 import { type Chunk, type EndHandlers, type Payload, waitingChunk } from './tcp-chunks.ts'
 import { isBacklogFull, serverAt } from './tcp-servers.ts'
-import { Flow, SEGMENT_BYTES } from './wifi/tcp.ts'
+import { SEGMENT_BYTES, TcpFlow } from './wifi/tcp.ts'
 
 /** Sentinel for a missing time or number. Infinity would be boxed, which costs memory in each object. */
 const NONE = -1
 
 /** One side of a TCP connection. It holds its sent data until delivery, and is the clock entry for the next arrival. */
-export class End implements ClockEntry, Stream {
+export class TcpSocket implements ClockEntry, Stream {
   at = Number.POSITIVE_INFINITY
   queuedAt = Number.POSITIVE_INFINITY
   readonly process: Process
@@ -37,9 +37,9 @@ export class End implements ClockEntry, Stream {
   readonly #near: Route['near']
   readonly #far: Route['far']
   /** Simulates the WiFi transmission, which comes before the delays and faults of the link. Undefined without WiFi. */
-  readonly #flow: Flow | undefined
+  readonly #flow: TcpFlow | undefined
   #handlers: EndHandlers | undefined
-  #other: End | undefined
+  #other: TcpSocket | undefined
   /** `ending`: this side sends no more data. `over`: it is closed. */
   #state: 'opening' | 'open' | 'ending' | 'over' = 'opening'
   #isPaused = false
@@ -92,13 +92,13 @@ export class End implements ClockEntry, Stream {
   }
 
   /** Connects to an address. */
-  static dial(process: Process, to: Address): End {
+  static dial(process: Process, to: Address): TcpSocket {
     const { network, machine } = process
     const connection = ++network.connectionCount
     // Reuse the card's address string to save memory, because each dial passes a new copy.
     const address = network.cardAt(to.address)?.address ?? to.address
     const route = routeTo(network, machine, to.address)
-    const end = new End(process, { connection, to: { address, port: to.port } }, route)
+    const end = new TcpSocket(process, { connection, to: { address, port: to.port } }, route)
     end.localAddress = route.near.address || address
     const dial = { connection, node: process.node, other: undefined }
     network.history.connection('dialled', dial, `${to.address}:${to.port}`)
@@ -132,7 +132,7 @@ export class End implements ClockEntry, Stream {
   }
 
   /** The opposite side, whose data arrives here. Falls back to this side if there is none. */
-  get incoming(): End {
+  get incoming(): TcpSocket {
     return this.#other ?? this
   }
 
@@ -215,7 +215,7 @@ export class End implements ClockEntry, Stream {
   }
 
   /** Whether the connection uses this network card on this side. */
-  usesCard(card: Card): boolean {
+  usesCard(card: NetworkCard): boolean {
     return this.#near === card
   }
 
@@ -324,7 +324,7 @@ export class End implements ClockEntry, Stream {
     return false
   }
 
-  #createFlow({ near, far, path, isDead }: Route): Flow | undefined {
+  #createFlow({ near, far, path, isDead }: Route): TcpFlow | undefined {
     const { machine, network, node } = this.process
     const from = stationAt(near, machine)
     if (from === undefined) return undefined
@@ -335,7 +335,7 @@ export class End implements ClockEntry, Stream {
       if (isNext) clock.set(this, chunk.arrivesUs)
     }
     const to = isDead ? undefined : stationAt(far, machines[path.to] as SimulatedMachine)
-    return new Flow({ clock, node, land, isBlocked: () => this.#isBlocked() }, from, to)
+    return new TcpFlow({ clock, node, land, isBlocked: () => this.#isBlocked() }, from, to)
   }
 
   /** Puts data on the link. @returns when it arrives without loss. */
@@ -417,7 +417,7 @@ export class End implements ClockEntry, Stream {
 
     const path = network.path(target, machine)
     const back = { path, near: this.#far, far: this.#near, isDead: false }
-    const end = new End(server.process, { connection: this.connection, to: this.#to }, back)
+    const end = new TcpSocket(server.process, { connection: this.connection, to: this.#to }, back)
     end.#other = this
     end.#state = 'open'
     end.localAddress = this.#to.address
@@ -466,7 +466,7 @@ export class End implements ClockEntry, Stream {
       this.#abort('ECONNRESET')
       return
     }
-    const resetBytes = (this.#other as End).#resetBytes
+    const resetBytes = (this.#other as TcpSocket).#resetBytes
     if (type === 'load' && resetBytes !== NONE && chunk.bytes > resetBytes) {
       this.#takePart(chunk)
       return
@@ -479,7 +479,7 @@ export class End implements ClockEntry, Stream {
 
   /** Delivers the part of a chunk that precedes a planned reset, and then resets the connection. */
   #takePart(chunk: Chunk): void {
-    const other = this.#other as End
+    const other = this.#other as TcpSocket
     const bytes = other.#resetBytes
     other.#resetBytes = NONE
     if (chunk.load instanceof Uint8Array && bytes > 0) {
@@ -508,7 +508,7 @@ export class End implements ClockEntry, Stream {
   /** Passes a chunk to the owner. */
   #deliver(chunk: Chunk): void {
     const { network } = this.process
-    const other = this.#other as End
+    const other = this.#other as TcpSocket
     switch (chunk.type) {
       case 'accept':
         if (this.#state === 'opening') this.#state = 'open'

@@ -6,7 +6,7 @@ import { UsageError } from '../errors.ts'
 import type { Lyre } from '../node/lyre.ts'
 
 /** Supports `await using`, and warns if a handler is added for an unknown event. */
-export abstract class Opened<Events extends object> extends EventEmitter<Events> {
+export abstract class ClosableEmitter<Events extends object> extends EventEmitter<Events> {
   readonly #check: (type: string | symbol, handler: unknown) => void
 
   /** @param noun what warnings call the object, such as `a map`. */

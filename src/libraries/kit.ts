@@ -78,7 +78,7 @@ export {
 } from '../node/values/key-schemas.ts'
 export { VALUES_CHANNEL } from '../node/values/values.ts'
 export { awaitAnswers, doubtOf } from './await-answers.ts'
-export { Opened } from './closable-emitter.ts'
+export { ClosableEmitter } from './closable-emitter.ts'
 export { Scope } from './scope.ts'
 export type { StallDetector } from './stuck-work-detector.ts'
 export type { Lyre }

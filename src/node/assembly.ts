@@ -41,7 +41,7 @@ import type { Siblings } from './sibling-nodes.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
 import { createSocketNode } from './socket-node.ts'
 import { State } from './state-folder.ts'
-import { QuietPeers } from './status/heard-events.ts'
+import { HeardEvents } from './status/heard-events.ts'
 import type { MetricSource } from './status/library-metrics.ts'
 import { StatusReporter } from './status/status-reporter.ts'
 import { StatusWatches } from './status/status-watch.ts'
@@ -86,7 +86,7 @@ export class NodeAssembly
   readonly rights: Rights
   readonly problems: Problems
   readonly statusReporter: StatusReporter
-  readonly quietPeers: QuietPeers
+  readonly heardEvents: HeardEvents
   readonly logExchange: LogExchange
   readonly metricSources = new Set<MetricSource>()
 
@@ -158,7 +158,7 @@ export class NodeAssembly
     this.rights = new Rights(lyre, gate, this.#woke)
     this.device = gate && this.#createDevice(gate)
     this.volatile = identity && VolatileFolders.of(lyre, context)
-    this.quietPeers = new QuietPeers(
+    this.heardEvents = new HeardEvents(
       (uuid) => harmony.peer(uuid),
       (event) => this.events.emitToHandlers(event),
     )
@@ -282,7 +282,7 @@ export class NodeAssembly
       clock: this.#lyre.clock,
       emit: (event) => events.dispatch(event),
       started: () => events.emitToHandlers({ type: 'start' }),
-      checked: () => this.quietPeers.poll(),
+      checked: () => this.heardEvents.poll(),
       problemsChanged: (changes) => {
         this.statusReporter.handleChange()
         for (const change of changes) events.emitToHandlers(change)

@@ -16,7 +16,7 @@ import type { WarningEvent } from './reporting/warning-event.ts'
 import type { Settings } from './settings.ts'
 import type { Siblings } from './sibling-nodes.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
-import type { QuietPeers } from './status/heard-events.ts'
+import type { HeardEvents } from './status/heard-events.ts'
 import type { StatusReporter } from './status/status-reporter.ts'
 import type { StatusWatches } from './status/status-watch.ts'
 import type { Values } from './values/values.ts'
@@ -30,7 +30,7 @@ interface DispatchingNode {
   readonly driver: Driver
   readonly listeners: LibraryListeners
   readonly rights: Rights
-  readonly quietPeers: QuietPeers
+  readonly heardEvents: HeardEvents
   readonly statusReporter: StatusReporter
   readonly siblings: Siblings | undefined
   readonly channels: Channels | undefined
@@ -84,7 +84,7 @@ export class Dispatcher {
 
   /** Passes an event of the driver to the features first. The program does not get the events that a feature consumes. */
   dispatch(given: LyreEvent): void {
-    this.#node.quietPeers.handleEvent(given)
+    this.#node.heardEvents.handleEvent(given)
     if (given.type === 'enter') this.#node.siblings?.handleEnter(given.peer.uuid)
     this.#node.hooks?.handleEvent(given)
     const event = this.#node.channels === undefined ? given : this.#node.channels.take(given)

@@ -17,7 +17,7 @@ import { type AddressState, AddressWatcher } from './address-watcher.ts'
 import type { NodeContext } from './context.ts'
 import type { ConnectionChange, PeerChange } from './lifecycle/node-part.ts'
 import { type Linger, Shutdown, type Work } from './lifecycle/shutdown.ts'
-import type { Observer } from './log/event-logger.ts'
+import type { EventLogger } from './log/event-logger.ts'
 import type { LogExchange } from './log/log-channel.ts'
 import { NodeParts } from './node-parts.ts'
 import { NodeTimer } from './node-timer.ts'
@@ -144,7 +144,7 @@ export class Driver {
     return this.#parts.status
   }
 
-  get log(): Observer {
+  get log(): EventLogger {
     return this.#parts.log
   }
 

@@ -7,7 +7,7 @@ import type { Host } from '../host/host.ts'
 import type { NodeContext } from './context.ts'
 import { Discoveries, type DiscoveriesHandlers } from './discovery-methods.ts'
 import type { NodePart } from './lifecycle/node-part.ts'
-import { Observer, type ObserverHandlers } from './log/event-logger.ts'
+import { EventLogger, type EventLoggerHandlers } from './log/event-logger.ts'
 import { Traces } from './log/trace-rate-limit.ts'
 import { CloneWarning } from './status/clone-warning.ts'
 import { DeliveryProblems } from './status/delivery-problems.ts'
@@ -25,7 +25,7 @@ import { WireReporter } from './status/wire-reporter.ts'
 /** The callbacks from the parts to the driver. */
 export interface NodePartsHandlers
   extends Omit<DiscoveriesHandlers, 'outsider'>,
-    Pick<ObserverHandlers, 'exchange' | 'settle' | 'write'> {
+    Pick<EventLoggerHandlers, 'exchange' | 'settle' | 'write'> {
   readonly diagnostics: () => Diagnostics
   readonly clock: NodeClock
   readonly changed: StatusHandlers['changed']
@@ -41,7 +41,7 @@ type PartFields = Pick<
 export class NodeParts {
   readonly list: readonly NodePart<Partial<Diagnostics>>[]
   readonly discoveries: Discoveries
-  readonly log: Observer
+  readonly log: EventLogger
   readonly meter = new Meter()
   readonly status: Status
   /** Undefined without the option `wire`. */
@@ -112,7 +112,7 @@ function createLog(
   { host, uuid, name, settings, harmony, identity, membership, problems }: NodeContext,
   { sooner, warn, exchange, settle, write, clock }: NodePartsHandlers,
   meter: Meter,
-): Observer {
+): EventLogger {
   const { logRecordsMax: recordsMax, logBytesMax: bytesMax } = settings.limits
   const { [LOG_HEADER]: header, [LOG_CHANNEL_HEADER]: channelHeader } = settings.headers
   const node = {
@@ -123,7 +123,7 @@ function createLog(
     header: channelHeader === undefined ? header : undefined,
   }
 
-  return new Observer(
+  return new EventLogger(
     host,
     { ...settings.log, ...node, recordsMax, bytesMax, membership },
     {

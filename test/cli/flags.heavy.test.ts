@@ -188,7 +188,7 @@ t.test('quotes around a variable are left out, except for secrets and commands',
   }
 })
 
-t.test('no flag takes another flag of its verb as its value, except after =', async (t) => {
+t.test('no flag takes another flag of its subcommand as its value, except after =', async (t) => {
   for (const flag of FLAGS.filter(({ option }) => option.required)) {
     const { long } = flag.option
     const subcommand = await subcommandAt(flag.path)

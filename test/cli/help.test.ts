@@ -82,7 +82,7 @@ t.test('the default name is the one that peers see', async (t) => {
   }
 })
 
-t.test('a verb looks for as long as its help says, also with --scan', async (t) => {
+t.test('a subcommand looks for as long as its help says, also with --scan', async (t) => {
   for (const [subcommand, ...args] of [
     ['send', '--peer', 'ada', 'hi'],
     ['feed append', 'f', '1', '--memory'],
@@ -121,7 +121,7 @@ t.test('a list without peers listens for one round of discovery, or for --wait',
   }
 })
 
-t.test('the reference has the verbs in the order of the help', async (t) => {
+t.test('the reference has the subcommands in the order of the help', async (t) => {
   t.same(
     rowsBelow('Commands').flatMap((cells) => codeIn(cells[1])),
     [...HELPS.keys()].filter((subcommand) => !subcommand.includes(' ')),

@@ -32,7 +32,7 @@ t.test(
 )
 
 t.test(
-  'Ctrl-C ends an endless verb with 0, and one that waits with 130',
+  'Ctrl-C ends an endless subcommand with 0, and one that waits with 130',
   NEEDS_SIGNALS,
   async (t) => {
     const node = await network()

@@ -20,7 +20,7 @@ const SUBCOMMANDS = [
   'demo',
 ]
 
-t.test('lyre --help lists the verbs', async (t) => {
+t.test('lyre --help lists the subcommands', async (t) => {
   const { code, text, errors } = await lyre(['--help'])
   t.equal(code, 0)
   t.equal(errors, '')
@@ -32,7 +32,7 @@ t.test('lyre --help lists the verbs', async (t) => {
   t.notMatch(text, /Commands:|.{81}/)
 })
 
-t.test('the --help of a verb has its flags and examples', async (t) => {
+t.test('the --help of a subcommand has its flags and examples', async (t) => {
   for (const subcommand of SUBCOMMANDS) {
     const { code, lines, text, errors } = await lyre([subcommand, '--help'])
     t.equal(code, 0)
@@ -125,7 +125,7 @@ t.test('an endpoint may lack tcp://', async (t) => {
   t.match(text, 'ada')
 })
 
-t.test('with LYRE_SCAN, a verb looks for as long as a round takes', async (t) => {
+t.test('with LYRE_SCAN, a subcommand looks for as long as a round takes', async (t) => {
   await using simulation = new Simulation({ seed: 1, links: { broadcast: false } })
   simulation.createSubnet('lan', { bits: 24 })
   await simulation.createLyre({ name: 'ada' }).start()

@@ -4,11 +4,11 @@ import { cpSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
-import { History } from '../../cli/subcommands/chat/input-history.ts'
+import { InputHistory } from '../../cli/subcommands/chat/input-history.ts'
 import { readHistory } from '../../cli/subcommands/log/history-reader.ts'
 import { runOfFile } from '../../cli/subcommands/sim/settings.ts'
 import { type Captured, readCapture } from '../../cli/subcommands/trace/capture.ts'
-import { Bar } from '../../cli/terminal/progress-line.ts'
+import { ProgressLine } from '../../cli/terminal/progress-line.ts'
 import { systemStorage } from '../../src/host/system/disk.ts'
 import { createLyre, type LogLine, NetworkKey } from '../../src/index.ts'
 import { openMap } from '../../src/libraries/maps/index.ts'
@@ -24,7 +24,7 @@ const fail = (message: string) => {
 t.test('a folder of logs is read', async (t) => {
   const { signal } = new AbortController()
   const lines: LogLine[] = []
-  const options = { signal, bar: new Bar({ shown: false }), printError: fail }
+  const options = { signal, bar: new ProgressLine({ shown: false }), printError: fail }
   for await (const some of readHistory(join(SAMPLES, 'log'), options)) lines.push(...some)
   const records = lines.map((line) => (line.event === 'record' ? line : fail(line.event)))
   const events = (name: string) =>
@@ -108,7 +108,7 @@ t.test('a key file is read with its former key', async (t) => {
 t.test('the history of a chat is read', async (t) => {
   const path = join(t.testdir({}), 'history')
   cpSync(join(SAMPLES, 'history'), path)
-  const history = new History(path, fail)
+  const history = new InputHistory(path, fail)
   t.same(history.lines, ['hello', 'two\nlines', '/msg ben Küche 🎵'])
   history.close()
 })

@@ -79,7 +79,7 @@ t.test('processes that leave the group end with the command', NEEDS_PROC, async 
   t.match(await ended(leader), { code: 0, errors: 'sh was ended' })
 })
 
-t.test('they also end if the verb and its watchdog are killed', NEEDS_PROC, async (t) => {
+t.test('they also end if the subcommand and its watchdog are killed', NEEDS_PROC, async (t) => {
   const { start } = await createRole(t, '5s')
   const script = RUNAWAYS.replace('ready', `ready '$PPID'`)
   const leader = start('run', 'a', '--', 'sh', '-c', script)
@@ -137,7 +137,7 @@ t.test('during SIGSTOP the command ends, and afterwards it runs again', OPTIONS,
   t.ok(await workers.next('a later term', (worker) => Number(worker.term) > term))
 })
 
-t.test('a killed watchdog takes the command and the verb with it', OPTIONS, async (t) => {
+t.test('a killed watchdog takes the command and the subcommand with it', OPTIONS, async (t) => {
   const { lead, allGone } = await createRole(t)
   const { leader, watchdogPid } = await lead()
   // So the subcommand cannot be the one that ends the command.
@@ -156,19 +156,23 @@ t.test('a watchdog that was stopped still obeys, so Ctrl-C leaves nothing', OPTI
   await t.resolves(Promise.all([allGone(), leader.exited]))
 })
 
-t.test('an output that is not read does not keep the verb from leaving', OPTIONS, async (t) => {
-  const { start } = await createRole(t, '5s')
-  const script =
-    'trap "head -c 9000000 /dev/zero >&2 & sleep 0.2; exit" TERM; echo ready; sleep 600 & wait'
-  const leader = start('run', 'a', '--', 'sh', '-c', script)
-  leader.process.stderr.removeAllListeners('data').pause()
-  await leader.next('ready')
-  leader.process.kill('SIGTERM')
-  t.same(await once(leader.process, 'exit'), [0, null])
-  leader.process.stderr.destroy()
-})
+t.test(
+  'an output that is not read does not keep the subcommand from leaving',
+  OPTIONS,
+  async (t) => {
+    const { start } = await createRole(t, '5s')
+    const script =
+      'trap "head -c 9000000 /dev/zero >&2 & sleep 0.2; exit" TERM; echo ready; sleep 600 & wait'
+    const leader = start('run', 'a', '--', 'sh', '-c', script)
+    leader.process.stderr.removeAllListeners('data').pause()
+    await leader.next('ready')
+    leader.process.kill('SIGTERM')
+    t.same(await once(leader.process, 'exit'), [0, null])
+    leader.process.stderr.destroy()
+  },
+)
 
-t.test('the verb says why it ends when its JSON is no longer read', OPTIONS, async (t) => {
+t.test('the subcommand says why it ends when its JSON is no longer read', OPTIONS, async (t) => {
   const { start } = await createRole(t)
   const leader = start('run', 'a', '--json', '--', 'sleep', '600')
   leader.process.stdout.destroy()

@@ -18,7 +18,7 @@ t.test('pipes and tabs get stranded entries apart from the others', async (t) =>
   const lyre = building.node('laptop', { state: undefined })
   await building.until(lyre.start())
   await building.until(devices(lyre).revoke('desk'))
-  const ask = (maps, verb) => building.until(maps.run({ verb, fields: { [verb]: 'doors' } }))
+  const ask = (maps, type) => building.until(maps.run({ type, fields: { [type]: 'doors' } }))
   const [pipe, tabs] = [new PipeMaps(lyre, { write() {} }), new TabMaps(lyre)]
   const [none, stranded] = [{ length: 0 }, [{ key: 'card/7', value: 'Di', writer: 'desk' }]]
   t.match(await ask(pipe, 'mapGet'), { entries: none, stranded })
@@ -32,9 +32,9 @@ t.test('a late change from the page does not overwrite what its user has not see
   const desk = await building.open('desk')
   await desk.set('minutes', 77)
   const tabs = new TabMaps(desk.lyre)
-  const change = (verb, replaces) =>
+  const change = (type, replaces) =>
     building.until(
-      tabs.run({ verb, fields: { [verb]: 'doors', key: 'minutes', value: 20, replaces } }),
+      tabs.run({ type, fields: { [type]: 'doors', key: 'minutes', value: 20, replaces } }),
     )
   const { entries } = await change('mapChanges', undefined)
   await t.rejects(change('mapSet', 0), /changed in the meantime/)

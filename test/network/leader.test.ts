@@ -13,12 +13,15 @@ t.test('the command of a leader that is cut off ends before the next begins', as
   const folder = t.testdir()
   const network = new Network(t)
   const lan = network.segment('lan')
-  const start = (name: string, host: number, verb: string, ...rest: string[]) => {
+  const start = (name: string, host: number, subcommand: string, ...rest: string[]) => {
     const machine = network.machine(name)
     const link = machine.plug(lan, { name: 'eth0', address: `10.1.0.${host}/24` })
     const role = ['pump', '--voters', 'a,b,c', '--interface', 'eth0']
     const own = ['--name', name, '--state', join(folder, name), ...rest]
-    return { link, child: machine.start(process.execPath, MAIN, 'leader', verb, ...role, ...own) }
+    return {
+      link,
+      child: machine.start(process.execPath, MAIN, 'leader', subcommand, ...role, ...own),
+    }
   }
   const command = ['--', 'sh', '-c', COMMAND, join(folder, 'lock')]
   start('c', 3, 'vote')

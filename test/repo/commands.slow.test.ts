@@ -17,7 +17,7 @@ async function helpOf(words: string): Promise<string> {
   return help
 }
 
-t.test('the help of each verb has the flags that the pages give it', async (t) => {
+t.test('the help of each subcommand has the flags that the pages give it', async (t) => {
   const unknown: string[] = []
   for (const path of MANUAL) {
     const page = readFileSync(new URL(path, ROOT), 'utf8').replaceAll('\\\n', ' ')

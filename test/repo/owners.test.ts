@@ -9,11 +9,11 @@ function read(name: string): string {
   return readFileSync(new URL(name, FOLDER), 'utf8')
 }
 
-t.test('only Connections assigns to the record of a peer from outside', async (t) => {
+t.test('only ConnectionTable assigns to the record of a peer from outside', async (t) => {
   const [, record = ''] = read('peer-record.ts').split(/export class PeerRecord|constructor\(/)
   const fields = [...record.matchAll(/^ {2}(\w+)[: ]/gm)].map(([, field]) => field)
   const assignment = new RegExp(
-    `(?<!this|core)\\.(${fields.join('|')})( \\S{0,2}= |\\+\\+|--)`,
+    `(?<!this|state)\\.(${fields.join('|')})( \\S{0,2}= |\\+\\+|--)`,
     'g',
   )
   const found = readdirSync(FOLDER)

@@ -13,7 +13,7 @@ for (const [seed, workload] of [
   [6, 'hostile'],
 ] as const) {
   for (const fidelity of FIDELITIES) {
-    t.test(`a run of ${workload} with a log passes the judge, ${fidelity}`, async (t) => {
+    t.test(`a run of ${workload} with a log passes the checker, ${fidelity}`, async (t) => {
       const lines: LogLine[] = []
       const plan = planRun({
         seed,

@@ -5,7 +5,7 @@
 
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import { Mailbox } from '../../protocol/peers/mailbox.ts'
-import { Jams } from '../../protocol/peers/stalled-sessions.ts'
+import { StalledSessions } from '../../protocol/peers/stalled-sessions.ts'
 import type { Invariant } from '../../sim/index.ts'
 import { BeaconDiscovery } from '../../src/node/discovery/beacon.ts'
 import { Lyre } from '../../src/node/lyre.ts'
@@ -491,7 +491,7 @@ export const MUTANTS: readonly Mutant[] = [
     workload: 'book',
     faults: 'reset=500ms,latency=60ms',
     make: () =>
-      wrap(Mailbox.prototype, 'forsake', (original, self) => {
+      wrap(Mailbox.prototype, 'endSession', (original, self) => {
         const mailbox = self as Mailbox
         mailbox.confirm(mailbox.mark())
         return original()
@@ -501,7 +501,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'does not say that a contact stands still',
     breaks: ['I22'],
     faults: 'mtu',
-    make: () => wrap(Jams.prototype, 'list', () => []),
+    make: () => wrap(StalledSessions.prototype, 'list', () => []),
   },
   {
     name: 'keeps a problem whose cause is gone',

@@ -182,7 +182,7 @@ export const SEEDS: readonly KeptSeed[] = [
     fidelity: 'message',
     ms: 180_000,
     wifi: { standard: 'n', basicRateMbps: 24, broadcastLoss: 0.05 },
-    found: 'judge: on WiFi, a radio that sleeps for seconds also delays a goodbye',
+    found: 'checker: on WiFi, a radio that sleeps for seconds also delays a goodbye',
   },
   {
     seed: 30_035,
@@ -225,7 +225,7 @@ export const SEEDS: readonly KeptSeed[] = [
     fidelity: 'message',
     nodes: 4,
     ms: 60_000,
-    found: 'judge: it took a message for an equal one to the former process with that uuid',
+    found: 'checker: it took a message for an equal one to the former process with that uuid',
   },
   {
     seed: 424,
@@ -234,7 +234,7 @@ export const SEEDS: readonly KeptSeed[] = [
     fidelity: 'message',
     nodes: 4,
     ms: 60_000,
-    found: 'judge: it missed that the clock of the collector was set before the first record',
+    found: 'checker: it missed that the clock of the collector was set before the first record',
   },
   {
     seed: 359_718_328_960,
@@ -253,7 +253,7 @@ export const SEEDS: readonly KeptSeed[] = [
     nodes: 6,
     ms: 120_000,
     wifi: { standard: 'g', basicRateMbps: 24, broadcastLoss: 0.05 },
-    found: 'judge: it expected a goodbye that waited behind a large message on a slow connection',
+    found: 'checker: it expected a goodbye that waited behind a large message on a slow connection',
   },
   {
     seed: 359_723_756_203,
@@ -282,6 +282,6 @@ export const SEEDS: readonly KeptSeed[] = [
     fidelity: 'wire',
     nodes: 6,
     ms: 120_000,
-    found: 'judge: it allowed the first batch of a session only a minute on a slow connection',
+    found: 'checker: it allowed the first batch of a session only a minute on a slow connection',
   },
 ]

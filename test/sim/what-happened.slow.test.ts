@@ -4,7 +4,7 @@
  */
 
 import t, { type Test } from 'tap'
-import { Archive, ROTATION } from '../../cli/subcommands/log/archive.ts'
+import { LogArchive, ROTATION } from '../../cli/subcommands/log/archive.ts'
 import { filesOf, readFiles, readingOf } from '../../cli/subcommands/log/file-reader.ts'
 import { type LogLine, planRun, type RunOptions, run, Simulation } from '../../sim/index.ts'
 import type { Lyre } from '../../src/index.ts'
@@ -150,7 +150,7 @@ function cutOf(quiet: readonly RecordLine[], nodeCount: number): 'partition' | '
 async function saved(t: Test, lines: readonly LogLine[]): Promise<LogLine[]> {
   const folder = newFolder(t)
   const fail = (what: unknown) => t.fail(String(what))
-  const archive = new Archive(folder, ROTATION, { failed: fail, recovered: fail })
+  const archive = new LogArchive(folder, ROTATION, { failed: fail, recovered: fail })
   for (const line of lines) archive.add([line])
   archive.close()
   const files = filesOf(folder)

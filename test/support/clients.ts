@@ -39,10 +39,10 @@ export const CLIENTS: Record<string, (t: Test, beaconPort: number) => Promise<Cl
     const flags = ['--interface', '127.0.0.1', '--port', String(beaconPort)]
     const { child } = await startPipe(t, flags, 'panel')
     const ask = async (command: Line): Promise<Line[]> => {
-      const [verb] = Object.keys(command)
+      const [type] = Object.keys(command)
       const replies: Line[] = []
       child.send(command)
-      do replies.push(await child.heard.next(verb, ({ reply }) => reply === verb))
+      do replies.push(await child.heard.next(type, ({ reply }) => reply === type))
       while (replies.at(-1).done === false)
       const { error } = replies.at(-1)
       if (error !== undefined) throw Object.assign(new Error(), error)

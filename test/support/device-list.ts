@@ -4,7 +4,7 @@ import { createPrivateKey, createPublicKey, sign, verify } from 'node:crypto'
 import { toHex } from '../../protocol/base/bytes.ts'
 import { DeviceList } from '../../protocol/devices/device-list.ts'
 import { type Entry, type Statement, signEntry } from '../../protocol/devices/list-entries.ts'
-import { Notary, type Signatures } from '../../protocol/devices/signatures.ts'
+import { NetworkSignatures, type Signatures } from '../../protocol/devices/signatures.ts'
 import { testCiphers } from './ciphers.ts'
 
 const privateKeyOf = (secretKey: Uint8Array) =>
@@ -38,7 +38,7 @@ export const [PAPER, LAPTOP, DESKTOP, DOOR, READER] = [1, 2, 3, 4, 5].map(keyOf)
   Key,
   Key,
 ]
-export const NOTARY = new Notary(testSignatures, PAPER.id)
+export const NETWORK_SIGNATURES = new NetworkSignatures(testSignatures, PAPER.id)
 
 export function listOf(...entries: readonly Entry[]): DeviceList {
   const list = new DeviceList(testCiphers.prove, PAPER.id)
@@ -46,8 +46,12 @@ export function listOf(...entries: readonly Entry[]): DeviceList {
   return list
 }
 
-export function entryOf(signer: Key, statement: Statement, notary = NOTARY): Entry {
-  return listOf().decode(signEntry(notary, signer, statement))
+export function entryOf(
+  signer: Key,
+  statement: Statement,
+  networkSignatures = NETWORK_SIGNATURES,
+): Entry {
+  return listOf().decode(signEntry(networkSignatures, signer, statement))
 }
 
 export function baseOf({

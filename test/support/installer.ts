@@ -7,7 +7,7 @@ import { filesOf } from '../../src/libraries/files/hub.ts'
 import { offers, publish } from '../../src/libraries/files/index.ts'
 import { internalsOf, Offer } from '../../src/libraries/files/offer.ts'
 import { pause, Scope } from '../../src/libraries/kit.ts'
-import { Installer } from '../../src/libraries/updates/machine/installer.ts'
+import { VersionInstaller } from '../../src/libraries/updates/machine/installer.ts'
 import { versionSourceOf } from '../../src/libraries/updates/machine/version-source.ts'
 import { VersionStore } from '../../src/libraries/updates/machine/version-store.ts'
 
@@ -73,7 +73,7 @@ export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...opti
       machine.versions = new VersionStore({ store, storage: undefined }, '/opt', home)
       scope = Scope.overRestarts(lyre)
       const state = { key: '', name: 'app', from: 'ada', failed: [] }
-      installer = new Installer(contextOf(machine, scope), machine.versions, state)
+      installer = new VersionInstaller(contextOf(machine, scope), machine.versions, state)
       await run(installer.open())
     },
     amend: (change) => run(installer.amend(change)),

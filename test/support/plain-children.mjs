@@ -14,7 +14,7 @@ import 'tap'
 processOnSpawn.removeAllListeners()
 delete process.env.NODE_OPTIONS
 
-// The flags of this process load the hooks and the compilers. Verbs pass them to their children, and a thread would inherit them.
+// The flags of this process load the hooks and the compilers. Subcommands pass them to their children, and a thread would inherit them.
 process.execArgv = []
 threads.Worker = class extends threads.Worker {
   constructor(file, options) {

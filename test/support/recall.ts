@@ -4,11 +4,11 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { readHistory } from '../../cli/subcommands/log/history-reader.ts'
-import { Bar } from '../../cli/terminal/progress-line.ts'
+import { ProgressLine } from '../../cli/terminal/progress-line.ts'
 import type { LogLine } from '../../src/index.ts'
 import { newFolder } from './folders.ts'
 
-const bar = new Bar({ shown: false })
+const bar = new ProgressLine({ shown: false })
 
 /** Saves lines, and reads them back. */
 export async function recalled(

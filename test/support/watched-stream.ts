@@ -1,6 +1,6 @@
 /** A simulated connection whose writes a test can count and delay, and whose reads it can cut into pieces. */
 
-import type { End } from '../../sim/world/tcp-connections.ts'
+import type { TcpSocket } from '../../sim/world/tcp-connections.ts'
 import type { Stream, StreamHandlers } from '../../src/host/host.ts'
 
 /** The size of a read if the receiver offers no memory. */
@@ -32,7 +32,7 @@ export class WatchedStream implements Stream {
       owner?.close(reason, nobodyListens)
     },
   }
-  readonly simulated: End
+  readonly simulated: TcpSocket
   writeCount = 0
   readonly #watch: Watch
   /** Delayed parts. They are not copied, which reveals memory that was reused too early. */
@@ -48,7 +48,7 @@ export class WatchedStream implements Stream {
 
   constructor(watch: Watch, simulated: (handlers: StreamHandlers) => Stream) {
     this.#watch = watch
-    this.simulated = simulated(this.handlers) as End
+    this.simulated = simulated(this.handlers) as TcpSocket
   }
 
   /** The other side, once it has accepted. */

@@ -5,7 +5,7 @@
 
 import type { MdnsPacket } from '../../protocol/index.ts'
 import { VirtualClock } from '../../sim/world/clock.ts'
-import type { VirtualSocket } from '../../sim/world/datagrams.ts'
+import type { VirtualDatagramSocket } from '../../sim/world/datagrams.ts'
 import { volumeOf } from '../../sim/world/disk/file-system.ts'
 import { SimulatedDisk } from '../../sim/world/disk/simulated-disk.ts'
 import { turn } from '../../sim/world/event-loop-turn.ts'
@@ -277,7 +277,7 @@ export class World {
     return {
       send: (bytes: Uint8Array, to: Address) => {
         this.datagrams.push({ bytes, to })
-        this.#senders.set((socket as VirtualSocket).port, options)
+        this.#senders.set((socket as VirtualDatagramSocket).port, options)
         socket.send(bytes, { address: '127.255.255.255', port: to.port })
       },
       close: () => {

@@ -15,7 +15,7 @@ const EXAMINE = fileURLToPath(new URL('./examine-disk', import.meta.url))
 const NEEDED = ['application', 'service', 'updates', 'key']
 
 /** @param disks from before a successful `lyre install` until its end. The laptop still has that project. */
-export async function judgeCuts(t: Test, laptop: Laptop, disks: readonly string[]): Promise<void> {
+export async function checkCuts(t: Test, laptop: Laptop, disks: readonly string[]): Promise<void> {
   // The disk gets the project read-only, and it is built already.
   write(laptop.project, { 'built.jsonc': laptop.read('lyre.jsonc').replace('"build": "tsc",', '') })
   const examine = async (index: number): Promise<Parts[]> => {

@@ -1,7 +1,7 @@
 /** Power cuts during a first `lyre install`. */
 
 import t from 'tap'
-import { judgeCuts } from './cuts.ts'
+import { checkCuts } from './cuts.ts'
 import {
   allRun,
   cutWhen,
@@ -29,7 +29,7 @@ t.test('install fails for a machine that loses its power, and sets up the other'
   const output = await endsWith(t, typed, 1)
   t.match(output, /pi-1: .*Run the same command again/)
   t.match(output, /pi-2: ok/)
-  await t.test('no cut of a first installation needs a repair', (t) => judgeCuts(t, laptop, disks))
+  await t.test('no cut of a first installation needs a repair', (t) => checkCuts(t, laptop, disks))
 })
 
 t.test('the same command finishes the one, and installs over the other', async (t) => {

@@ -1,7 +1,7 @@
 /** Power cuts during and right after a later `lyre install`. */
 
 import t from 'tap'
-import { judgeCuts } from './cuts.ts'
+import { checkCuts } from './cuts.ts'
 import { allRun, endsWith, fromGuide, laptop, pi2, SECURE, writeVersion } from './site.ts'
 
 const INSTALL_ONE = fromGuide(/npx lyre install pi-2$/m)
@@ -21,7 +21,7 @@ t.test('a later installation survives a power cut right after its end', async (t
   await endsWith(t, typed, 0)
   await Promise.all([
     pi2.boot(),
-    t.test('no cut of a later installation needs a repair', (t) => judgeCuts(t, laptop, disks)),
+    t.test('no cut of a later installation needs a repair', (t) => checkCuts(t, laptop, disks)),
   ])
   await allRun(t, 'second', [pi2])
 })

@@ -166,19 +166,19 @@ t.test('without an answer, the page drops a waiting tap and notices a silent ser
   // Node.js 20 and 22 warn that these timers are experimental.
   catchWarnings(t)
   mock.timers.enable({ apis: ['setTimeout', 'Date'] })
-  const viewer = { clockOffsetMs: 0, viewModel: { now: 0 } }
-  const startBy = startDeadline(viewer)
+  const pageState = { clockOffsetMs: 0, viewModel: { now: 0 } }
+  const startBy = startDeadline(pageState)
   const replies = []
   const calls = new ControlCalls(
     () => new Promise((resolve) => replies.push(resolve)),
     () => {},
   )
   const taps = [1, 2].map((value) => calls.send({ service: 'room', method: 'set' }, [value]))
-  const overdue = [isOverdue(viewer, startBy)]
+  const overdue = [isOverdue(pageState, startBy)]
   mock.timers.tick(START_MS + 1_000)
-  overdue.push(isOverdue(viewer, startBy))
-  viewer.viewModel.now = startBy
-  overdue.push(isOverdue(viewer, startBy))
+  overdue.push(isOverdue(pageState, startBy))
+  pageState.viewModel.now = startBy
+  overdue.push(isOverdue(pageState, startBy))
   mock.timers.reset()
   t.same(overdue, [false, true, false])
   t.match(calls.failure, /was not sent/)

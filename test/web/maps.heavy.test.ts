@@ -68,9 +68,9 @@ t.test('the server opens a limited number of maps, and has room again after a re
   await lyre.start()
   const maps = new TabMaps(lyre)
   const read = (name) =>
-    simulation.runUntil(maps.run({ verb: 'mapChanges', fields: { mapChanges: name } }))
+    simulation.runUntil(maps.run({ type: 'mapChanges', fields: { mapChanges: name } }))
   const opening = Array.from({ length: 32 }, (_, number) =>
-    maps.run({ verb: 'mapChanges', fields: { mapChanges: `map-${number}` } }),
+    maps.run({ type: 'mapChanges', fields: { mapChanges: `map-${number}` } }),
   )
   await simulation.runUntil(Promise.all(opening))
   await t.rejects(read('doors'), /no room for the map doors/)

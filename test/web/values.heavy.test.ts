@@ -8,9 +8,9 @@ import { formatted, label, rounded } from '../../web/page/text-formatting.ts'
 import { ticksFor } from '../../web/page/values/axis-ticks.ts'
 import { csvLineOf, csvOf } from '../../web/page/values/csv.ts'
 import { Plots } from '../../web/page/values/plots.ts'
-import { Table } from '../../web/page/values/table.ts'
+import { SortedTable } from '../../web/page/values/table.ts'
 import { LiveView } from '../../web/server/view-models/live-view.ts'
-import { History, pointsIn, sample } from '../../web/server/view-models/value-history.ts'
+import { pointsIn, sample, ValueHistory } from '../../web/server/view-models/value-history.ts'
 import { readingsOf } from '../../web/server/view-models/value-readings.ts'
 import { ValueTable } from '../../web/server/view-models/value-table.ts'
 import { VIEW_QUERY } from '../../web/server/view-models/view-query.ts'
@@ -27,7 +27,7 @@ async function watch(t) {
   const [host] = nodes
   const view = new LiveView(host)
   t.teardown(() => view.close())
-  const table = new Table()
+  const table = new SortedTable()
   const plots = new Plots(table)
 
   const look = (query = {}) => {
@@ -347,7 +347,7 @@ t.test('a new tab has the line of a sensor whose value is no number now', async 
 })
 
 t.test('a crowded history keeps a day with its peaks, gaps and last values', async (t) => {
-  const history = new History(4_000)
+  const history = new ValueHistory(4_000)
   const all = Array.from({ length: 10 }, () => ({ points: [] }))
   const switched = { points: [] }
   for (let at = 0; at < 24 * HOUR_MS; at += 10_000) {
@@ -368,7 +368,7 @@ t.test(
   'keys without end take bounded memory, and a tab that missed them starts over',
   async (t) => {
     const values = new ValueTable()
-    const table = new Table()
+    const table = new SortedTable()
     const set = (key, value, at) => values.set('ada', { key, value, ageMs: 0 }, at)
     set('early', 1, 0)
     table.take(values.changes(table.cursor), [])
@@ -386,7 +386,7 @@ t.test(
 
 t.test('a large table arrives in parts, also while all of it changes', async (t) => {
   const values = new ValueTable()
-  const table = new Table()
+  const table = new SortedTable()
   const setAll = (value) => {
     for (let index = 0; index < 5_000; index++)
       values.set(`n${index % 2}`, { key: `k${index}`, value, ageMs: 0 }, value)
@@ -631,7 +631,7 @@ for (const order of ['before', 'after']) {
 }
 
 t.test('a point keeps its unit when the history becomes coarser', async (t) => {
-  const history = new History(100)
+  const history = new ValueHistory(100)
   const series = { points: [] }
   for (let at = 0; at < 1_000; at++) history.add(series, 1_000 * at, at, `u${at}`)
   const points = pointsIn(series, { fromAt: 0, toAt: 1e6 })

@@ -25,7 +25,7 @@ const HELP = `npm run bench -- sim [options]
   --fidelity F     wire or message; default: both
   --seconds N      virtual seconds of each run; default: 60
   --runs N         how often each case runs; default: 5
-  --bare           the core alone, without the judge
+  --bare           the core alone, without the checker
   --mesh           a full mesh
   --scenarios      only lyre sim FILE: speed, memory, shrinking and repro files
   --greenhouse     processor time of a seed, a single run and a shrunk failure
@@ -101,7 +101,7 @@ const CASES: readonly Case[] = [
   { nodes: 100, fidelity: 'message', seconds: 60 },
 ]
 
-const JUDGED: readonly Case[] = [
+const CHECKED_CASES: readonly Case[] = [
   { nodes: 10, fidelity: 'wire', seconds: 3_600 },
   { nodes: 100, fidelity: 'wire', seconds: 120 },
   { nodes: 100, fidelity: 'message', seconds: 300 },
@@ -224,7 +224,7 @@ function median(numbers: number[]): number {
 }
 
 /** A run without faults, with all checkers. */
-async function judged({ nodes, fidelity, seconds }: Case, seed: number) {
+async function measureChecked({ nodes, fidelity, seconds }: Case, seed: number) {
   const startedAt = performance.now()
   const started = process.cpuUsage()
   const plan = lyreSim.planRun({ seed, nodes, fidelity, ms: seconds * 1_000, faults: 'none' })
@@ -262,9 +262,9 @@ async function compare(one: Case, folder: string): Promise<void> {
   )
 }
 
-async function benchJudged(one: Case): Promise<void> {
-  const runs: Awaited<ReturnType<typeof judged>>[] = []
-  for (let count = 0; count < Number(values.runs); count++) runs.push(await judged(one, 1))
+async function benchChecked(one: Case): Promise<void> {
+  const runs: Awaited<ReturnType<typeof measureChecked>>[] = []
+  for (let count = 0; count < Number(values.runs); count++) runs.push(await measureChecked(one, 1))
   const of = (key: 'speed' | 'power' | 'events' | 'steps' | 'records') =>
     Math.round(median(runs.map((each) => each[key])))
   const digests = new Set(runs.map(({ digest }) => digest))
@@ -338,10 +338,10 @@ const chosen: Case | undefined =
         fidelity: fidelity === 'message' ? 'message' : 'wire',
         seconds: Number(seconds),
       }
-const cases = chosen !== undefined ? [chosen] : values.bare ? CASES : JUDGED
+const cases = chosen !== undefined ? [chosen] : values.bare ? CASES : CHECKED_CASES
 
 if (values.entry !== undefined && chosen !== undefined) {
-  console.log(JSON.stringify(await (values.bare ? measure(chosen, 1) : judged(chosen, 1))))
+  console.log(JSON.stringify(await (values.bare ? measure(chosen, 1) : measureChecked(chosen, 1))))
 } else if (values.greenhouse) {
   const other = values.lyre && resolve(values.lyre)
   benchGreenhouse(Number(values.seeds ?? 10), Number(values.runs), other)
@@ -352,7 +352,7 @@ if (values.entry !== undefined && chosen !== undefined) {
 } else if (values.mesh) {
   await mesh(Number(nodes ?? 1_000))
 } else {
-  for (const one of cases) await (values.bare ? bench(one) : benchJudged(one))
+  for (const one of cases) await (values.bare ? bench(one) : benchChecked(one))
   if (chosen === undefined && !values.bare) {
     await mesh(1_000)
     scenarios()

@@ -7,7 +7,7 @@ import { parseArgs } from 'node:util'
 import { measureBest } from './attempts.ts'
 import { behaviour } from './behaviour/behaviour.ts'
 import { checkCommits } from './commits.ts'
-import { isFailure, judgeAll } from './comparing.ts'
+import { compareWithBudgets, isFailure } from './comparing.ts'
 import { cost } from './cost/cost.ts'
 import { instructions } from './cost/instructions.ts'
 import { type Choice, type Part, Refusal } from './part.ts'
@@ -64,7 +64,7 @@ async function runPart(name: SheetName, options: Options): Promise<boolean> {
   const figures = await measureBest(sheet, part.attemptCount, () =>
     part.measure(build ?? ROOT, options),
   )
-  const verdictsOf = (one: Sheet) => judgeAll(one, figures, only.length === 0)
+  const verdictsOf = (one: Sheet) => compareWithBudgets(one, figures, only.length === 0)
   if (isSaving) {
     sheet = build
       ? adoptBetter(sheet, figures)

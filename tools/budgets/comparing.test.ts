@@ -1,6 +1,6 @@
 import t from 'tap'
 import { measureBest } from './attempts.ts'
-import { findLoosenings, isFailure, judge, judgeAll } from './comparing.ts'
+import { compareWithBudget, compareWithBudgets, findLoosenings, isFailure } from './comparing.ts'
 import { adoptBetter, updateSheet, type Worse } from './saving.ts'
 import { type Entry, type Figures, formatSheet, type Sheet } from './sheet.ts'
 
@@ -10,9 +10,10 @@ const sheetWith = (entry: Entry, percent = 10): Sheet => ({
   figures: { [NAME]: entry },
 })
 const verdictsOf = (entry: Entry, ...values: number[]) =>
-  values.map((value) => judge(sheetWith(entry), NAME, value))
+  values.map((value) => compareWithBudget(sheetWith(entry), NAME, value))
 const save = (entry: Entry, figures: Figures, worse: Worse = 'refuse') =>
-  updateSheet(sheetWith(entry), figures, judgeAll(sheetWith(entry), figures, true), worse).figures
+  updateSheet(sheetWith(entry), figures, compareWithBudgets(sheetWith(entry), figures, true), worse)
+    .figures
 
 t.test('a figure may exceed its budget by the margin of its kind, and no more', async (t) => {
   t.same(verdictsOf({ budget: 100 }, 100, 112, 112.1), ['kept', 'kept', 'worse'])
@@ -36,7 +37,7 @@ t.test('a known miss fails if it gets worse, and also once it meets its budget',
 
 t.test('a figure without a budget fails, and so does a budget without a figure', async (t) => {
   const verdicts = (isComplete: boolean) => [
-    ...judgeAll(sheetWith({ budget: 1 }), { 'shout calls': 1 }, isComplete).values(),
+    ...compareWithBudgets(sheetWith({ budget: 1 }), { 'shout calls': 1 }, isComplete).values(),
   ]
   t.same(verdicts(true), ['new', 'gone'])
   t.ok(verdicts(true).every(isFailure))

@@ -12,7 +12,7 @@ export type Verdict = 'kept' | 'better' | 'known' | 'worse' | 'mended' | 'new' |
 export const isFailure = (verdict: Verdict): boolean =>
   verdict !== 'kept' && verdict !== 'better' && verdict !== 'known'
 
-export function judge(sheet: Sheet, name: string, value: number | undefined): Verdict {
+export function compareWithBudget(sheet: Sheet, name: string, value: number | undefined): Verdict {
   const entry = sheet.figures[name]
   if (entry === undefined) return 'new'
   if (value === undefined) return 'gone'
@@ -26,13 +26,13 @@ export function judge(sheet: Sheet, name: string, value: number | undefined): Ve
 }
 
 /** @param isComplete whether all figures were measured, so that a missing one is gone. */
-export function judgeAll(
+export function compareWithBudgets(
   sheet: Sheet,
   figures: Figures,
   isComplete: boolean,
 ): Map<string, Verdict> {
   const names = Object.keys(isComplete ? { ...figures, ...sheet.figures } : figures)
-  return new Map(names.map((name) => [name, judge(sheet, name, figures[name])]))
+  return new Map(names.map((name) => [name, compareWithBudget(sheet, name, figures[name])]))
 }
 
 /** Describes each way in which `after` allows more than `before`. */

@@ -7,7 +7,7 @@ import { Simulation } from '../../sim/index.ts'
 import type { Lyre } from '../../src/index.ts'
 import { defineService, serve, use } from '../../src/libraries/services/index.ts'
 import { parsePost } from '../../web/server/http/post-reader.ts'
-import { Refusal } from '../../web/server/http-error.ts'
+import { HttpError } from '../../web/server/http-error.ts'
 import { Tabs } from '../../web/server/tabs/tabs.ts'
 import { LiveView } from '../../web/server/view-models/live-view.ts'
 import { pack } from '../../web/shared/json-encoding.ts'
@@ -191,7 +191,7 @@ async function playTab(
       for (const index of post.commands.keys()) open.set(first + index, line)
       first = tabs.handlePost(post) + 1
     } catch (error) {
-      if (!(error instanceof Refusal || error instanceof SyntaxError)) throw error
+      if (!(error instanceof HttpError || error instanceof SyntaxError)) throw error
     }
     await simulation.run(2)
   }

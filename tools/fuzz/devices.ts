@@ -11,7 +11,7 @@ import {
   signEntry,
 } from '../../protocol/devices/list-entries.ts'
 import { decodeListNews, encodeListNews } from '../../protocol/devices/list-exchange.ts'
-import { Notary, type SigningPair } from '../../protocol/devices/signatures.ts'
+import { NetworkSignatures, type SigningPair } from '../../protocol/devices/signatures.ts'
 import { decodeCommand, NullMechanism } from '../../protocol/zmtp/mechanism.ts'
 import { createCiphers } from '../../sim/world/ciphers.ts'
 import { UsageError } from '../../src/errors.ts'
@@ -24,7 +24,7 @@ const ciphers = createCiphers((count) => new Uint8Array(count))
 const [paper, owner, reader] = [17, 18, 19].map((octet) =>
   signingPairOf(ciphers, new Uint8Array(32).fill(octet)),
 ) as [SigningPair, SigningPair, SigningPair]
-const notary = new Notary(signaturesOf(ciphers), toHex(paper.publicKey))
+const networkSignatures = new NetworkSignatures(signaturesOf(ciphers), toHex(paper.publicKey))
 const device = toHex(reader.publicKey)
 const STATEMENTS: readonly Statement[] = [
   {
@@ -48,11 +48,11 @@ const STATEMENTS: readonly Statement[] = [
   { type: 'enforce' },
 ]
 const ENTRIES = STATEMENTS.map((statement, index) =>
-  listOf([]).decode(signEntry(notary, index === 0 ? paper : owner, statement)),
+  listOf([]).decode(signEntry(networkSignatures, index === 0 ? paper : owner, statement)),
 )
 
 function listOf(entries: readonly Entry[]): DeviceList {
-  const list = new DeviceList(ciphers.prove, notary.network)
+  const list = new DeviceList(ciphers.prove, networkSignatures.network)
   list.add(entries)
   return list
 }
@@ -62,7 +62,7 @@ function sideOf(side: Side, list: DeviceList): DeviceMechanism {
   const [pair, other] = side === 'client' ? [reader, owner] : [owner, reader]
   const prover = {
     prove: ciphers.prove,
-    notary,
+    networkSignatures,
     list,
     pair,
     salt: new Uint8Array(16),
@@ -89,7 +89,11 @@ export const devicesTarget: Target = statelessTarget('devices', (random, tally) 
     listOf([]).decode(damaged((ENTRIES[random.below(ENTRIES.length)] as Entry).bytes)),
   )
   if (entry !== undefined)
-    listOf([ENTRIES[0] as Entry, entry]).standing.allows({ id: device, via: 'tab' }, 'call', 'xy')
+    listOf([ENTRIES[0] as Entry, entry]).effectiveRights.allows(
+      { id: device, via: 'tab' },
+      'call',
+      'xy',
+    )
 
   attempt(() =>
     decodeListNews(

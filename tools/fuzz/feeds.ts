@@ -19,9 +19,9 @@ import {
   type HeldLog,
   type Want,
 } from '../../protocol/feeds/feeds.ts'
-import { Puller } from '../../protocol/feeds/fetch-scheduler.ts'
-import { Losses } from '../../protocol/feeds/lost-entries.ts'
-import { Assembler, splitMessage } from '../../protocol/feeds/message-fragments.ts'
+import { FetchScheduler } from '../../protocol/feeds/fetch-scheduler.ts'
+import { LostEntries } from '../../protocol/feeds/lost-entries.ts'
+import { FragmentAssembler, splitMessage } from '../../protocol/feeds/message-fragments.ts'
 import { type Range, unite } from '../../protocol/feeds/ranges.ts'
 import { Position } from '../../protocol/feeds/read-position.ts'
 import {
@@ -86,9 +86,9 @@ class FeedsTrial implements Trial {
   readonly #base: number
   readonly #position = new Position()
   readonly #acks = new Acks()
-  readonly #losses = new Losses()
-  readonly #assembler = new Assembler()
-  readonly #puller: Puller
+  readonly #lostEntries = new LostEntries()
+  readonly #assembler = new FragmentAssembler()
+  readonly #scheduler: FetchScheduler
   readonly #asked: { readonly peer: string; readonly want: Want }[] = []
   #now = 0
 
@@ -100,7 +100,7 @@ class FeedsTrial implements Trial {
     ]
     this.#tally = tally
     this.#base = random.pick(BASES)
-    this.#puller = new Puller(
+    this.#scheduler = new FetchScheduler(
       { uuid: 'self', isKeeper: random.once(4), branchPositionsOf, anchor },
       1,
     )
@@ -108,7 +108,7 @@ class FeedsTrial implements Trial {
 
   step(random: Random): void {
     const [kind, peer] = [random.below(13), random.pick(PEERS)]
-    if (kind === 0) this.#puller.handleExit(peer, this.#now)
+    if (kind === 0) this.#scheduler.handleExit(peer, this.#now)
     else if (kind === 1) this.#now += random.below(random.once(4) ? 100_000 : 4_000)
     else if (kind === 2) {
       const ack = ackOf(random, this.#base)
@@ -129,12 +129,12 @@ class FeedsTrial implements Trial {
   end(): void {
     const origins = this.#position.all()
     decodePosition(positionOf(origins))
-    const { declarations } = this.#losses
+    const { declarations } = this.#lostEntries
     decodePeers(encodePeers({ keepers: [], declarations, acks: [...this.#acks.all] }, 4_096))
     this.#acks.backlogs(declarations)
-    for (const peer of PEERS) this.#puller.handleExit(peer, this.#now)
-    this.#puller.pollEffects(this.#now)
-    expect(!Number.isFinite(this.#puller.pollTimeout()), 'no timer outlives the holders')
+    for (const peer of PEERS) this.#scheduler.handleExit(peer, this.#now)
+    this.#scheduler.pollEffects(this.#now)
+    expect(!Number.isFinite(this.#scheduler.pollTimeout()), 'no timer outlives the holders')
   }
 
   #answer(random: Random): void {
@@ -151,11 +151,11 @@ class FeedsTrial implements Trial {
     for (const part of splitMessage(encodeFeedMessage(said), random.pick([32, 256]))) {
       const bytes = this.#assembler.handlePart(inputOf(random, this.#tally, part, 8))
       const message = bytes && attempt(() => decodeFeedMessage(bytes))
-      if (message?.type === 'batch') this.#puller.handleAnswer(peer, message, this.#now)
+      if (message?.type === 'batch') this.#scheduler.handleAnswer(peer, message, this.#now)
       else if (message?.type === 'done') this.#acks.put(message.ack, message.isRelayed)
       else if (message?.type === 'have') {
-        this.#puller.handleHave(peer, message, this.#now)
-        for (const log of message.logs) this.#losses.handleLog(log)
+        this.#scheduler.handleHave(peer, message, this.#now)
+        for (const log of message.logs) this.#lostEntries.handleLog(log)
       }
     }
   }
@@ -163,17 +163,17 @@ class FeedsTrial implements Trial {
   #drain(): void {
     for (let count = 0; ; count++) {
       expect(count < DELIVERIES_MAX, 'one input does not cause deliveries without end')
-      for (const effect of this.#puller.pollEffects(this.#now)) {
+      for (const effect of this.#scheduler.pollEffects(this.#now)) {
         if (effect.type === 'send') this.#asked.push(effect)
       }
-      expect(this.#puller.pollTimeout() > this.#now, 'the next timeout lies ahead')
-      const delivery = this.#puller.take()
+      expect(this.#scheduler.pollTimeout() > this.#now, 'the next timeout lies ahead')
+      const delivery = this.#scheduler.take()
       if (delivery === undefined) return
       for (const { epochRange, epochRanges, batches } of runsOf(delivery)) {
         const range = { first: (batches[0] as Batch).first, last: epochRange.last }
         this.#position.open(delivery.remote.log.origin, epochRanges, epochRange)(range, false)
       }
-      this.#puller.finish(delivery)
+      this.#scheduler.finish(delivery)
     }
   }
 }

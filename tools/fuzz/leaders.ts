@@ -52,7 +52,7 @@ class LeadersTrial implements Trial {
     else if (kind === 1) {
       const [term, hasRival] = [random.below(8), random.once(4)]
       this.#voter.handleTerm(term)
-      this.#contender.handleOutlook({ term, hasRival, isBarred: hasRival || random.once(4) })
+      this.#contender.handleConstraints({ term, hasRival, isBarred: hasRival || random.once(4) })
     } else if (kind < 6) this.#voter.handleSaved()
     else if (kind < 12) {
       this.#now += random.below(random.once(8) ? 2_000 : 200)

@@ -13,8 +13,8 @@ import {
   SEEN_MAX,
   valueBytesOf,
 } from '../../protocol/maps/entry.ts'
-import { type EntryChecker, Table } from '../../protocol/maps/entry-table.ts'
-import { encodeBatch, encodeSeal, Log } from '../../protocol/maps/file-format.ts'
+import { type EntryChecker, EntryTable } from '../../protocol/maps/entry-table.ts'
+import { encodeBatch, encodeSeal, ParsedMapFile } from '../../protocol/maps/file-format.ts'
 import {
   decodeMapMessage,
   encodeMapMessage,
@@ -59,7 +59,7 @@ export const mapFilesTarget = statelessTarget('map-files', (random, tally) => {
   for (const { body } of recordsIn('f', 0, file)) {
     writeRecord(changed, 'f', changed.size, inputOf(random, tally, body))
   }
-  const table = new Table(sha256, TRUSTING)
+  const table = new EntryTable(sha256, TRUSTING)
   for (const read of logOf(changed.finish()).entries) table.restore(read, 0)
   checkTable(table)
 })
@@ -67,11 +67,11 @@ export const mapFilesTarget = statelessTarget('map-files', (random, tally) => {
 class MapsTrial implements Trial {
   readonly over = false
   readonly #tally: Tally
-  readonly #table: Table
+  readonly #table: EntryTable
   readonly #pendingWrites: PendingWrites
   readonly #replica: Replica
   /** The entries that all peers have. */
-  readonly #theirs = new Table(sha256, TRUSTING)
+  readonly #theirs = new EntryTable(sha256, TRUSTING)
   #asked: { readonly peer: string; readonly request: Request } | undefined
   #banned = ''
   #now = 0
@@ -86,7 +86,7 @@ class MapsTrial implements Trial {
       objectTo: () => undefined,
     }
     this.#tally = tally
-    this.#table = new Table(sha256, { isGenuine, allows, admits: allows })
+    this.#table = new EntryTable(sha256, { isGenuine, allows, admits: allows })
     this.#pendingWrites = new PendingWrites(this.#table, runOf(99), sign)
     this.#replica = new Replica(this.#table, { ...options, peerCount: () => 2, random: () => 0 }, 0)
     for (const peer of PEERS) this.#replica.handleEnter(peer)
@@ -171,7 +171,7 @@ class MapsTrial implements Trial {
 }
 
 /** A node has to be able to show and to save whatever it has accepted. */
-function checkTable(table: Table): void {
+function checkTable(table: EntryTable): void {
   const entries = [...table.entries()]
   for (const entry of entries) decodedOf(entry)
   const bytes = entries.reduce((sum, entry) => sum + valueBytesOf(entry), 0)
@@ -181,8 +181,8 @@ function checkTable(table: Table): void {
   expect(log.isWhole && idsOf(log.entries) === idsOf(entries), 'the file gives the same entries')
 }
 
-function logOf(file: Uint8Array): Log {
-  const log = new Log(sha256, 'f', file)
+function logOf(file: Uint8Array): ParsedMapFile {
+  const log = new ParsedMapFile(sha256, 'f', file)
   while (log.advance());
   return log
 }

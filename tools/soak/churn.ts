@@ -143,7 +143,7 @@ export async function churn(
   }
 
   await run.end()
-  for (const text of judge(phases)) fault(text)
+  for (const text of checkPhases(phases)) fault(text)
   return { phases, nodeCount: run.nodeCount, faults }
 }
 
@@ -403,7 +403,7 @@ const SEEN = [
 ]
 
 /** Problems of a run as a whole: memory that grows from phase to phase, and events that never occurred. */
-export function judge(phases: readonly Phase[]): string[] {
+export function checkPhases(phases: readonly Phase[]): string[] {
   const faults: string[] = []
   for (const [kind, share, spareBytes] of [
     ['heapUsed', 1.25, 16 * MIB],

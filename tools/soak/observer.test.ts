@@ -3,7 +3,7 @@
 import t from 'tap'
 import { utf8 } from '../../protocol/base/bytes.ts'
 import type { ExitCause, LyreEvent, Peer } from '../../src/index.ts'
-import { judge, type Phase } from './churn.ts'
+import { checkPhases, type Phase } from './churn.ts'
 import { grown } from './cycles.ts'
 import { EVERYBODY, Observer } from './observer.ts'
 
@@ -113,10 +113,10 @@ t.test('growing memory, and a run without all kinds of events, are found', async
   const types = ['enter', 'join', 'leave', 'whisper', 'shout', 'evasive', 'silent', ...seen]
   const all = Object.fromEntries(types.map((type) => [type, 1]))
   const flat = [50, 52, 49, 53].map((mib) => phase(mib * 2 ** 20, all))
-  t.same(judge(flat), [])
+  t.same(checkPhases(flat), [])
   const growing = [50, 60, 90, 110].map((mib) => phase(mib * 2 ** 20, all))
-  t.match(judge([...growing, phase(2 ** 27, all)]), [/heapUsed grows/])
-  t.match(judge([phase(0, {}), phase(0, {})]), [/no enter was seen/])
+  t.match(checkPhases([...growing, phase(2 ** 27, all)]), [/heapUsed grows/])
+  t.match(checkPhases([phase(0, {}), phase(0, {})]), [/no enter was seen/])
 })
 
 t.test('a node that keeps data of past peers is found', async (t) => {

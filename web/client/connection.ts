@@ -40,7 +40,7 @@ export interface ConnectionHandlers {
 }
 
 /** The state that belongs to one tab id at the server. */
-class Session {
+class TabSession {
   readonly id = crypto.getRandomValues(new Uint32Array(6)).join('')
   /** The commands that the server has not confirmed, as JSON. */
   readonly commands: string[] = []
@@ -58,7 +58,7 @@ export class Connection {
   readonly #token = findToken()
   readonly #handlers: ConnectionHandlers
   readonly #closing = new AbortController()
-  #session = new Session()
+  #session = new TabSession()
   /** The id of the event stream, or empty while disconnected. */
   #stream = ''
   #attempt = 0
@@ -182,7 +182,7 @@ export class Connection {
   #beginAgain(): void {
     const error = new NetworkError('the connection to the server was lost')
     for (const { reject } of this.#session.replies.values()) reject(error)
-    this.#session = new Session()
+    this.#session = new TabSession()
     this.#listen()
     this.#handlers.forgotten?.(error)
   }

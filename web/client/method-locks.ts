@@ -15,7 +15,7 @@ interface MethodLock {
 }
 
 /** The methods whose handlers run in one tab. */
-export class MethodLocks {
+export class TabMethodLocks {
   readonly #locks = new Map<string, MethodLock>()
 
   /**

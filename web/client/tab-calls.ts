@@ -25,7 +25,7 @@ import { type BridgedCall, CallBridge, type CallStep } from '../shared/call-brid
 import { type ErrorData, errorFromData, errorToData, pack } from '../shared/json-encoding.ts'
 import type { TabLine } from '../shared/tab-protocol.ts'
 import { CallQueues, withDeadline } from './call-queues.ts'
-import { MethodLocks } from './method-locks.ts'
+import { TabMethodLocks } from './method-locks.ts'
 import { whenOverdue } from './reply-timeouts.ts'
 
 /** A round trip that takes longer may have waited in a buffer. */
@@ -41,7 +41,7 @@ export class TabCalls {
     failed: (error, call) => this.#report(error, call),
   })
   readonly #callQueues = new CallQueues()
-  readonly #methodLocks = new MethodLocks()
+  readonly #methodLocks = new TabMethodLocks()
   readonly #request: (command: TabLine) => Promise<unknown>
   readonly #serverNow: () => Promise<number>
   readonly #served = new Map<string, ServedService>()

@@ -7,7 +7,7 @@ import { age, dayTime } from './text-formatting.ts'
 
 /** Renders nothing for a node that is still present. */
 export function Departure({
-  viewer,
+  pageState,
   viewModel,
   node,
 }: PaneProps & { readonly node: ViewNode | undefined }): VNode | null {
@@ -17,10 +17,10 @@ export function Departure({
     <p class="departure">
       <span>
         {hasLeft ? 'Stopped' : 'Lost'} {age(viewModel.now - at)} ago, at{' '}
-        {dayTime(at + viewer.clockOffsetMs)}
+        {dayTime(at + pageState.clockOffsetMs)}
       </span>
       {viewModel.canAct && (
-        <button type="button" onClick={() => viewer.dismiss(node.id)}>
+        <button type="button" onClick={() => pageState.dismiss(node.id)}>
           Dismiss
         </button>
       )}

@@ -6,9 +6,9 @@ import type { ViewEvent } from '../shared/view-model.ts'
 import { IconButton, type PaneProps, Scroller } from './shared-components.tsx'
 import { clockTime, label, plain, runTime } from './text-formatting.ts'
 
-export function EventsPane({ viewer, viewModel }: PaneProps): VNode {
+export function EventsPane({ pageState, viewModel }: PaneProps): VNode {
   const [held, setHeld] = useState<readonly ViewEvent[]>()
-  const { withMessages, node, group } = viewer
+  const { withMessages, node, group } = pageState
   useLayoutEffect(() => setHeld(undefined), [node, group])
 
   const events = (held ?? viewModel.events).filter((event) => {
@@ -30,14 +30,14 @@ export function EventsPane({ viewer, viewModel }: PaneProps): VNode {
           <IconButton
             name="close"
             title="Show all events"
-            onClick={() => viewer.change({ node: undefined, group: undefined })}
+            onClick={() => pageState.change({ node: undefined, group: undefined })}
           />
         )}
         <label>
           <input
             type="checkbox"
             checked={withMessages}
-            onChange={() => viewer.change({ withMessages: !withMessages })}
+            onChange={() => pageState.change({ withMessages: !withMessages })}
           />
           Messages
         </label>
@@ -50,7 +50,7 @@ export function EventsPane({ viewer, viewModel }: PaneProps): VNode {
         )}
       </div>
       <p class="spoken" aria-live="polite">
-        {!viewer.isPlaying && latest && `${latest.who ?? ''} ${latest.text}`}
+        {!pageState.isPlaying && latest && `${latest.who ?? ''} ${latest.text}`}
       </p>
       <Scroller name="Latest events">
         <ol>

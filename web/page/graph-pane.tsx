@@ -9,15 +9,15 @@ import { CONDITIONS, groupsOf, label } from './text-formatting.ts'
 const FILTERS_MAX = 60
 
 export function MapPane(props: PaneProps): VNode {
-  const { viewer, chat, viewModel } = props
+  const { pageState, chat, viewModel } = props
   const canvas = useRef<HTMLCanvasElement>(null)
   const graph = useRef<Graph | null>(null)
 
-  const { node, group } = viewer
+  const { node, group } = pageState
   const own = chat.lyre?.uuid
   const sides = JSON.stringify(viewModel.run?.sides)
   useEffect(() => {
-    graph.current ??= new Graph(canvas.current!, (id) => viewer.choose(id))
+    graph.current ??= new Graph(canvas.current!, (id) => pageState.choose(id))
     graph.current.show(viewModel, { node, group, own })
   }, [viewModel.nodes, viewModel.links, viewModel.events, sides, node, group, own])
 
@@ -31,7 +31,7 @@ export function MapPane(props: PaneProps): VNode {
         <button
           type="button"
           aria-pressed={group === undefined}
-          onClick={() => viewer.change({ group: undefined })}
+          onClick={() => pageState.change({ group: undefined })}
         >
           All groups
         </button>
@@ -40,7 +40,7 @@ export function MapPane(props: PaneProps): VNode {
             key={name}
             type="button"
             aria-pressed={name === group}
-            onClick={() => viewer.change({ group: name === group ? undefined : name })}
+            onClick={() => pageState.change({ group: name === group ? undefined : name })}
           >
             <bdi>{label(name, 24)}</bdi> <span>{count}</span>
           </button>

@@ -3,12 +3,12 @@
 import { render } from 'preact'
 import { ChatSession } from './chat-session.ts'
 import { Page } from './page.tsx'
-import { Viewer } from './page-state.ts'
-import { Address } from './url-state.ts'
+import { PageState } from './page-state.ts'
+import { UrlState } from './url-state.ts'
 
 let isDue = false
-const viewer = new Viewer(update)
-const address = new Address(viewer)
+const pageState = new PageState(update)
+const urlState = new UrlState(pageState)
 const chat = new ChatSession(update)
 
 /** Schedules a render. All changes before the next animation frame share it. */
@@ -16,15 +16,15 @@ function update(): void {
   if (isDue) return
   isDue = true
   requestAnimationFrame(() => {
-    if (viewer.viewModel) address.align()
+    if (pageState.viewModel) urlState.align()
     isDue = false
-    render(<Page viewer={viewer} chat={chat} />, document.getElementById('page')!)
+    render(<Page pageState={pageState} chat={chat} />, document.getElementById('page')!)
   })
 }
 
 addEventListener(
   'keydown',
   ({ key }) =>
-    key === 'Escape' && !document.querySelector('dialog[open]') && viewer.choose(undefined),
+    key === 'Escape' && !document.querySelector('dialog[open]') && pageState.choose(undefined),
 )
 update()

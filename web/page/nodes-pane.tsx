@@ -12,11 +12,11 @@ import { CONDITIONS, inOrder, label, plain } from './text-formatting.ts'
 const SHORT_LIST = 10
 
 export function NodesPane(props: PaneProps): VNode {
-  const { viewer, viewModel, chat } = props
+  const { pageState, viewModel, chat } = props
   const [search, setSearch] = useState('')
   const [current, setCurrent] = useState<string>()
 
-  const chosen = viewer.node
+  const chosen = pageState.node
   useLayoutEffect(() => {
     document.getElementById(chosen === undefined ? `node-${current}` : 'details')?.focus()
     if (chosen !== undefined) setCurrent(chosen)
@@ -25,7 +25,7 @@ export function NodesPane(props: PaneProps): VNode {
   // In a real network, the nodes that need attention come first.
   const rank = ({ condition, death }: ViewNode): number =>
     Number(viewModel.run !== null || condition === 'here' || (condition === 'gone' && !death))
-  const nodes = membersOf(viewModel.nodes, viewer.group)
+  const nodes = membersOf(viewModel.nodes, pageState.group)
     .filter(({ name }) => name.toLowerCase().includes(search.toLowerCase()))
     .sort((one, other) => rank(one) - rank(other) || inOrder(one.name, other.name))
   const tabStop = nodes.find(({ id }) => id === current) ?? nodes[0]
@@ -37,12 +37,14 @@ export function NodesPane(props: PaneProps): VNode {
       ) : (
         <>
           <div class="title">
-            <h2>{viewer.group === undefined ? 'Who is here' : `In ${label(viewer.group)}`}</h2>
-            {viewer.group !== undefined && (
+            <h2>
+              {pageState.group === undefined ? 'Who is here' : `In ${label(pageState.group)}`}
+            </h2>
+            {pageState.group !== undefined && (
               <IconButton
                 name="close"
                 title="Show all nodes"
-                onClick={() => viewer.change({ group: undefined })}
+                onClick={() => pageState.change({ group: undefined })}
               />
             )}
           </div>
@@ -64,7 +66,7 @@ export function NodesPane(props: PaneProps): VNode {
                   tabIndex={node === tabStop ? 0 : -1}
                   onFocus={() => setCurrent(node.id)}
                   onKeyDown={moveFocus}
-                  onClick={() => viewer.choose(node.id)}
+                  onClick={() => pageState.choose(node.id)}
                 >
                   <Dot {...node} />
                   <bdi>{label(node.name)}</bdi>{' '}
@@ -102,21 +104,21 @@ function moveFocus(event: KeyboardEvent): void {
 }
 
 function Details(props: PaneProps): VNode {
-  const { viewer, chat, viewModel } = props
-  const node = viewModel.nodes.find(({ id }) => id === viewer.node)
+  const { pageState, chat, viewModel } = props
+  const node = viewModel.nodes.find(({ id }) => id === pageState.node)
   const name = useRef('')
   name.current = node?.name ?? name.current
   const { id = '', kind = 'program', condition = 'gone' } = node ?? {}
 
   const whisper = (): void => {
     chat.whisperTo({ uuid: id, name: name.current })
-    viewer.unfold('chat')
+    pageState.unfold('chat')
     requestAnimationFrame(() => document.querySelector<HTMLElement>('.chat input')?.focus())
   }
   const operate = (service: string): void =>
-    operatorOf(viewer).prepareCall(service, { uuid: id, name: name.current })
+    operatorOf(pageState).prepareCall(service, { uuid: id, name: name.current })
   const showLog = (): void =>
-    viewer.change({ pane: 'log', log: { ...viewer.log, node: name.current, search: '' } })
+    pageState.change({ pane: 'log', log: { ...pageState.log, node: name.current, search: '' } })
 
   const canCall = viewModel.canAct && condition !== 'gone'
   return (
@@ -128,7 +130,7 @@ function Details(props: PaneProps): VNode {
         <IconButton
           name="close"
           title="Back to all nodes"
-          onClick={() => viewer.choose(undefined)}
+          onClick={() => pageState.choose(undefined)}
         />
       </div>
       <Scroller name="Details" class="details">

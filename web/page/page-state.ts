@@ -4,9 +4,9 @@ import { Connection } from '../client/connection.ts'
 import type { LogFilter } from '../shared/log.ts'
 import type { TabLine } from '../shared/tab-protocol.ts'
 import type { PageFacts, ViewModel, ViewQuery } from '../shared/view-model.ts'
-import { Trends } from './overview/sparklines.ts'
+import { Sparklines } from './overview/sparklines.ts'
 import { Plots } from './values/plots.ts'
-import { Table } from './values/table.ts'
+import { SortedTable } from './values/table.ts'
 
 /** The main views. A large screen shows one of them in its middle. */
 export const VIEWS = ['overview', 'map', 'values', 'operate', 'log'] as const
@@ -24,7 +24,7 @@ const REFRESH_MS = 200
 /** A smaller change of the offset is noise, which must not make the times on the page flicker. */
 const OFFSET_NOISE_MS = 100
 
-export class Viewer {
+export class PageState {
   viewModel: PageViewModel | undefined
   /** Added to a time of the view model, this gives the browser's wall-clock time. The clock of the server may be wrong. */
   clockOffsetMs = 0
@@ -39,9 +39,9 @@ export class Viewer {
   group: string | undefined
   withMessages = true
   log: LogFilter = { level: 'info', search: '' }
-  readonly table: Table = new Table()
+  readonly table: SortedTable = new SortedTable()
   readonly plots: Plots = new Plots(this.table)
-  readonly trends: Trends = new Trends()
+  readonly sparklines: Sparklines = new Sparklines()
   /** For a simulated run: whether playback is running, and its speed as a multiple of real time. */
   isPlaying = true
   speed = 5
@@ -63,7 +63,7 @@ export class Viewer {
       forgotten: () => {
         this.table.clear()
         this.plots.clear()
-        this.trends.clear()
+        this.sparklines.clear()
       },
     })
     this.#large.onchange = () => this.change({})
@@ -102,7 +102,7 @@ export class Viewer {
     return this.#connection.request(command)
   }
 
-  change(changes: Partial<Viewer>): void {
+  change(changes: Partial<PageState>): void {
     Object.assign(this, changes)
     this.middle = VIEWS.find((view) => view === this.pane) ?? this.middle
     this.#update()
@@ -143,7 +143,7 @@ export class Viewer {
       const { node, group, withMessages } = this
       const place = this.#nextPlace(Math.min(performance.now() - askedAt, 5 * REFRESH_MS))
       askedAt = performance.now()
-      const plotter = this.view === 'overview' ? this.trends : this.plots
+      const plotter = this.view === 'overview' ? this.sparklines : this.plots
       const query: ViewQuery = {
         node,
         group,
@@ -165,7 +165,7 @@ export class Viewer {
     }
   }
 
-  #valuesQuery(plotter: Plots | Trends): Pick<ViewQuery, 'table' | 'lines'> {
+  #valuesQuery(plotter: Plots | Sparklines): Pick<ViewQuery, 'table' | 'lines'> {
     if (this.viewModel?.run !== null || (this.view !== 'values' && this.view !== 'overview'))
       return {}
     return { table: this.table.cursor, lines: plotter.query(this.viewModel.now) }

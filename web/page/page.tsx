@@ -27,8 +27,8 @@ const TITLES: Readonly<Record<Pane, string>> = {
   chat: 'Chat',
 }
 
-export function Page({ viewer, chat }: Omit<PaneProps, 'viewModel'>): VNode {
-  const { viewModel, refusal, isConnected } = viewer
+export function Page({ pageState, chat }: Omit<PaneProps, 'viewModel'>): VNode {
+  const { viewModel, refusal, isConnected } = pageState
   if (viewModel === undefined || refusal !== undefined) {
     return (
       <main class="waiting">
@@ -41,28 +41,28 @@ export function Page({ viewer, chat }: Omit<PaneProps, 'viewModel'>): VNode {
     )
   }
 
-  const props = { viewer, chat, viewModel }
+  const props = { pageState, chat, viewModel }
   const { room } = viewModel
-  if (room === null && viewer.pane === 'chat') viewer.pane = viewer.middle
+  if (room === null && pageState.pane === 'chat') pageState.pane = pageState.middle
   const sides = SIDES.filter((side) => side !== 'chat' || room !== null)
   const panes: Pane[] = [...(viewModel.run ? (['map'] as const) : VIEWS), ...sides]
 
-  const { pane } = viewer
-  const shown = sides.filter((side) => viewer.shows(side))
+  const { pane } = pageState
+  const shown = sides.filter((side) => pageState.shows(side))
   if (shown.includes('chat')) chat.unread = 0
 
   return (
     <>
       <Head {...props} sides={sides} />
       <main
-        class={`panes show-${pane} view-${viewer.view} ${shown.map((side) => `with-${side}`).join(' ')} ${viewModel.run ? 'run' : 'live'} ${isConnected ? '' : 'stale'}`}
+        class={`panes show-${pane} view-${pageState.view} ${shown.map((side) => `with-${side}`).join(' ')} ${viewModel.run ? 'run' : 'live'} ${isConnected ? '' : 'stale'}`}
       >
-        {viewer.view === 'overview' && <OverviewPane {...props} />}
+        {pageState.view === 'overview' && <OverviewPane {...props} />}
         <MapPane {...props} />
         <TimePane {...props} />
-        {viewer.view === 'values' && <ValuesPane {...props} />}
-        {viewer.view === 'operate' && <OperationsPane {...props} />}
-        {viewer.view === 'log' && <LogPane {...props} />}
+        {pageState.view === 'values' && <ValuesPane {...props} />}
+        {pageState.view === 'operate' && <OperationsPane {...props} />}
+        {pageState.view === 'log' && <LogPane {...props} />}
         <NodesPane {...props} />
         <EventsPane {...props} />
         {room !== null && <ChatPane {...props} firstRoom={room} />}
@@ -79,7 +79,7 @@ interface SwitchProps extends PaneProps {
   readonly place: 'bar' | 'switch'
 }
 
-function Switch({ viewer, chat, panes, current, place }: SwitchProps): VNode {
+function Switch({ pageState, chat, panes, current, place }: SwitchProps): VNode {
   return (
     <nav class={place} aria-label="Views">
       {panes.map((each) => (
@@ -87,7 +87,7 @@ function Switch({ viewer, chat, panes, current, place }: SwitchProps): VNode {
           key={each}
           type="button"
           aria-current={each === current}
-          onClick={() => viewer.change({ pane: each })}
+          onClick={() => pageState.change({ pane: each })}
         >
           <Icon name={each} />
           {TITLES[each]}
@@ -105,7 +105,7 @@ function Unread({ chat }: Pick<PaneProps, 'chat'>): VNode | null {
 type SidesProps = PaneProps & { readonly sides: readonly Side[] }
 
 /** The buttons that fold and unfold the side panes of a large screen. */
-function Folds({ viewer, chat, sides }: SidesProps): VNode {
+function Folds({ pageState, chat, sides }: SidesProps): VNode {
   return (
     <fieldset class="folds" aria-label="Side panes">
       {sides.map((side) => (
@@ -113,8 +113,8 @@ function Folds({ viewer, chat, sides }: SidesProps): VNode {
           key={side}
           type="button"
           title={TITLES[side]}
-          aria-pressed={viewer.shows(side)}
-          onClick={() => viewer.toggle(side)}
+          aria-pressed={pageState.shows(side)}
+          onClick={() => pageState.toggle(side)}
         >
           <Icon name={side} />
           <span class="word">{TITLES[side]}</span>
@@ -126,7 +126,7 @@ function Folds({ viewer, chat, sides }: SidesProps): VNode {
 }
 
 function Head(props: SidesProps): VNode {
-  const { viewer } = props
+  const { pageState } = props
   const { nodes, run, invitation, isSealed, canAct } = props.viewModel
 
   const count = (wanted: string): number =>
@@ -139,7 +139,7 @@ function Head(props: SidesProps): VNode {
   const reportedCount = reportedTroubles(props.viewModel).length
   if (reportedCount > 0) problems.push(counted(reportedCount, 'problem'))
 
-  const status = viewer.isConnected
+  const status = pageState.isConnected
     ? problems.join(', ')
     : 'No connection to the server. Trying again…'
   const present = counted(nodes.length - count('gone'), 'node')
@@ -157,18 +157,18 @@ function Head(props: SidesProps): VNode {
             {status ||
               (run?.title ?? <span class="motto">Nearby programs that talk directly</span>)}
           </p>
-          {dead.length > 0 && canAct && viewer.isConnected && (
+          {dead.length > 0 && canAct && pageState.isConnected && (
             <button
               type="button"
               aria-label="Dismiss all nodes that are gone"
-              onClick={() => viewer.dismiss('*')}
+              onClick={() => pageState.dismiss('*')}
             >
               Dismiss
             </button>
           )}
         </div>
       </div>
-      {!run && <Switch {...props} place="switch" panes={VIEWS} current={viewer.view} />}
+      {!run && <Switch {...props} place="switch" panes={VIEWS} current={pageState.view} />}
       <Folds {...props} />
       {!run && <Seal isSealed={isSealed} />}
       {!run && <Invite invitation={invitation} />}

@@ -4,11 +4,11 @@ import type { ComponentChildren, VNode } from 'preact'
 import type { Format } from '../shared/values.ts'
 import type { ViewModel, ViewNode } from '../shared/view-model.ts'
 import type { ChatSession } from './chat-session.ts'
-import type { PageViewModel, Viewer } from './page-state.ts'
+import type { PageState, PageViewModel } from './page-state.ts'
 import { formatted, label } from './text-formatting.ts'
 
 export interface PaneProps {
-  readonly viewer: Viewer
+  readonly pageState: PageState
   readonly chat: ChatSession
   readonly viewModel: PageViewModel
 }

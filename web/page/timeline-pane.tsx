@@ -42,16 +42,16 @@ function Bars({ bars }: Timeline): VNode {
 
 function Player(props: RunProps): VNode {
   const {
-    viewer,
+    pageState,
     run,
     viewModel: { timeline },
   } = props
   const { fromAt, toAt } = timeline
-  const { isPlaying } = viewer
+  const { isPlaying } = pageState
   const toggle = (): void =>
     run.result && run.at >= toAt
-      ? viewer.goTo(fromAt, true)
-      : viewer.change({ isPlaying: !isPlaying })
+      ? pageState.goTo(fromAt, true)
+      : pageState.change({ isPlaying: !isPlaying })
 
   return (
     <>
@@ -65,25 +65,25 @@ function Player(props: RunProps): VNode {
           min={Math.floor(fromAt / 1_000)}
           max={Math.ceil(toAt / 1_000)}
           value={run.at / 1_000}
-          onInput={({ currentTarget }) => viewer.goTo(1_000 * currentTarget.valueAsNumber)}
+          onInput={({ currentTarget }) => pageState.goTo(1_000 * currentTarget.valueAsNumber)}
         />
       </div>
       <div class="controls">
-        <IconButton name="back" title="Previous event" onClick={() => viewer.step(-1)} />
+        <IconButton name="back" title="Previous event" onClick={() => pageState.step(-1)} />
         <IconButton
           name={isPlaying ? 'pause' : 'play'}
           title={isPlaying ? 'Pause' : 'Play'}
           onClick={toggle}
         />
-        <IconButton name="next" title="Next event" onClick={() => viewer.step(1)} />
+        <IconButton name="next" title="Next event" onClick={() => pageState.step(1)} />
         <p>
           <b role="timer">{runTime(run.at)}</b> of {runTime(toAt, false)} ·{' '}
           {run.result?.verdict ?? 'computing…'}
         </p>
         <select
           aria-label="Speed"
-          value={viewer.speed}
-          onChange={({ currentTarget }) => viewer.change({ speed: Number(currentTarget.value) })}
+          value={pageState.speed}
+          onChange={({ currentTarget }) => pageState.change({ speed: Number(currentTarget.value) })}
         >
           {SPEEDS.map((speed) => (
             <option key={speed} value={speed}>
@@ -96,15 +96,15 @@ function Player(props: RunProps): VNode {
   )
 }
 
-function Finding({ viewer, run }: RunProps): VNode | null {
+function Finding({ pageState, run }: RunProps): VNode | null {
   const { finding, check, faults = [] } = run.result ?? {}
   const at = (finding ?? check)?.at
   if (at === undefined) return null
 
   const { node, peer, expected, seen }: Partial<RunResult['finding']> = { ...check, ...finding }
   const show = (): void => {
-    viewer.change({ node: run.failedNode, group: undefined })
-    viewer.goTo(at)
+    pageState.change({ node: run.failedNode, group: undefined })
+    pageState.goTo(at)
   }
 
   return (
@@ -125,7 +125,7 @@ function Finding({ viewer, run }: RunProps): VNode | null {
         <ol aria-label="Faults of the run">
           {faults.map((fault) => (
             <li key={fault.text}>
-              <button type="button" class="sentence" onClick={() => viewer.goTo(fault.at)}>
+              <button type="button" class="sentence" onClick={() => pageState.goTo(fault.at)}>
                 {plain(fault.text, 300)}
               </button>
             </li>

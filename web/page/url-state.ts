@@ -3,7 +3,7 @@
 
 import { LEVELS, SEARCH_LENGTH_MAX } from '../shared/log.ts'
 import { operatorOf, TOPICS } from './operations/operations-state.ts'
-import { SIDES, VIEWS, type Viewer } from './page-state.ts'
+import { type PageState, SIDES, VIEWS } from './page-state.ts'
 import { SPANS } from './values/plots.ts'
 import { COLUMNS, type Column } from './values/table.ts'
 
@@ -20,21 +20,21 @@ const START = {
 /** The defaults for a simulated run. It has no overview, and its graph needs the lists of nodes and events. */
 const RUN_START = { ...START, view: 'map', middle: 'map', open: 'nodes events' } as const
 
-export class Address {
-  readonly #viewer: Viewer
+export class UrlState {
+  readonly #pageState: PageState
   /** Which part of the URL still has to be applied. After Back it is only `place`, so that the view changes but no plot closes. */
   #unread: 'all' | 'place' | undefined = 'all'
 
-  constructor(viewer: Viewer) {
-    this.#viewer = viewer
+  constructor(pageState: PageState) {
+    this.#pageState = pageState
     addEventListener('popstate', ({ state }) => {
       // A link that was pasted has no state.
       this.#unread = state ? 'place' : 'all'
-      viewer.change({})
+      pageState.change({})
     })
   }
 
-  /** Syncs the URL and the page in both directions. Call it only once the viewer has a view model. */
+  /** Syncs the URL and the page in both directions. Call it only once the page state has a view model. */
   align(): void {
     const had = new URLSearchParams(location.hash.slice(1))
     const unread = this.#unread
@@ -55,31 +55,31 @@ export class Address {
   }
 
   get #start(): typeof START | typeof RUN_START {
-    return this.#viewer.viewModel?.run ? RUN_START : START
+    return this.#pageState.viewModel?.run ? RUN_START : START
   }
 
   #readPlace(fields: URLSearchParams): void {
-    const viewer = this.#viewer
-    operatorOf(viewer).topic = oneOf(TOPICS, fields.get('topic')) ?? START.topic
-    const views = viewer.viewModel?.run ? (['map'] as const) : VIEWS
-    viewer.change({
+    const pageState = this.#pageState
+    operatorOf(pageState).topic = oneOf(TOPICS, fields.get('topic')) ?? START.topic
+    const views = pageState.viewModel?.run ? (['map'] as const) : VIEWS
+    pageState.change({
       pane: oneOf([...views, ...SIDES], fields.get('view')) ?? this.#start.view,
       middle: oneOf(views, fields.get('middle')) ?? this.#start.middle,
-      node: viewer.viewModel?.nodes.find(({ id }) => id === fields.get('node'))?.id,
+      node: pageState.viewModel?.nodes.find(({ id }) => id === fields.get('node'))?.id,
       group: fields.get('group') ?? undefined,
     })
   }
 
   /** Opens the side panes that the URL lists, and also the pane that it links to, as the QR code links to the chat. */
   #readSides(fields: URLSearchParams): void {
-    const { pane, node } = this.#viewer
+    const { pane, node } = this.#pageState
     const open = (fields.get('open') ?? this.#start.open).split(' ')
     const sides = SIDES.filter((side) => open.includes(side) || (side === pane && !node))
-    this.#viewer.change({ sides })
+    this.#pageState.change({ sides })
   }
 
   #readValues(fields: URLSearchParams): void {
-    const { table, plots } = this.#viewer
+    const { table, plots } = this.#pageState
     table.filter = fields.get('filter') ?? ''
     table.column = oneOf(Object.keys(COLUMNS) as Column[], fields.get('sort')) ?? START.sort
     table.isDescending = fields.has('descending')
@@ -88,7 +88,7 @@ export class Address {
   }
 
   #readLog(fields: URLSearchParams): void {
-    this.#viewer.log = {
+    this.#pageState.log = {
       level: oneOf(LEVELS, fields.get('level')) ?? START.level,
       node: fields.get('from') ?? undefined,
       search: fields.get('search')?.slice(0, SEARCH_LENGTH_MAX) ?? '',
@@ -96,7 +96,7 @@ export class Address {
   }
 
   #fields(token: string | null): URLSearchParams {
-    const { pane, middle, sides, node, group, table, plots, log } = this.#viewer
+    const { pane, middle, sides, node, group, table, plots, log } = this.#pageState
     const fields = new URLSearchParams()
     for (const [name, value] of Object.entries({
       token,
@@ -105,7 +105,7 @@ export class Address {
       open: sides.filter((side) => side !== pane || node).join(' ') || (this.#start.open && 'none'),
       node,
       group,
-      topic: operatorOf(this.#viewer).topic,
+      topic: operatorOf(this.#pageState).topic,
       filter: table.filter,
       sort: table.column,
       descending: table.isDescending && '1',

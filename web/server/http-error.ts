@@ -1,7 +1,7 @@
 // The error of a request that the server does not fulfil.
 
 /** Its message is the body of the response. */
-export class Refusal extends Error {
+export class HttpError extends Error {
   readonly status: number
 
   constructor(status: number, message: string) {

@@ -1,9 +1,9 @@
 // Gets the lines that a chat has missed in one room from the other members. Spec: earlier.md.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
-import { Recent } from '../../shared/bounded-cache.ts'
+import { BoundedCache } from '../../shared/bounded-cache.ts'
 import type { AgedLine } from './earlier-lines-codec.ts'
-import type { RoomMemory, StoredLine } from './recent-lines.ts'
+import type { RecentRoomLines, StoredLine } from './recent-lines.ts'
 
 /** How long to collect `has` replies before choosing the member with the most lines. A late member is asked only if it has more lines. */
 const CHOICE_MS = 300
@@ -17,7 +17,7 @@ const FORMER_MAX = 1_024
 /** The dependencies of CatchUp. */
 export interface CatchUpOptions {
   readonly clock: Lyre['clock']
-  readonly memory: RoomMemory
+  readonly recentLines: RecentRoomLines
   /** @returns whether the member is in the channel. */
   send(uuid: string, type: 'ask' | 'get'): boolean
   /** Resolves when everything that the members have sent so far has arrived. Rejects on abort, and if the node stops. */
@@ -40,7 +40,7 @@ interface Member {
 export class CatchUp {
   readonly #options: CatchUpOptions
   readonly #members = new Map<string, Member>()
-  readonly #former = new Recent<string, true>(FORMER_MAX)
+  readonly #former = new BoundedCache<string, true>(FORMER_MAX)
   #getsLeft = GETS_MAX
   /** Whether a member has sent its lines since this chat was last alone. */
   #hasLines = false
@@ -80,7 +80,7 @@ export class CatchUp {
   }
 
   handleLines(source: Peer, aged: readonly AgedLine[]): void {
-    const { clock, memory, synced, show } = this.#options
+    const { clock, recentLines, synced, show } = this.#options
     const member = this.#members.get(source.uuid)
     if (member?.state !== 'awaited') return
     member.state = 'done'
@@ -88,7 +88,7 @@ export class CatchUp {
     const now = clock.uptime()
     const lines = aged.map(({ uuid, name, text, ageMs }) => ({ uuid, name, text, at: now - ageMs }))
     const merge = (): void => {
-      const news = memory.merge(lines, (line) => !this.#comesLive(line))
+      const news = recentLines.merge(lines, (line) => !this.#comesLive(line))
       if (news.length > 0) show(source, news)
       this.#continueIn(0)
     }
@@ -114,8 +114,8 @@ export class CatchUp {
   }
 
   #getNext(): void {
-    const { memory, send } = this.#options
-    const known = this.#hasLines ? memory.lines.length : 0
+    const { recentLines, send } = this.#options
+    const known = this.#hasLines ? recentLines.lines.length : 0
     const [best] = [...this.#members]
       .filter(([, { state, count, isBack }]) => state === 'counted' && (isBack || count > known))
       .sort(([, one], [, other]) => other.count - one.count)

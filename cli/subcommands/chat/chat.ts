@@ -10,7 +10,7 @@ import { isInteractive, Terminal, type TerminalHandlers } from '../../terminal/t
 import { describeOutcome } from './command-output.ts'
 import { type ChatEvent, Conversation } from './conversation.ts'
 import { unreadCounts } from './delivery-tracker.ts'
-import { History } from './input-history.ts'
+import { InputHistory } from './input-history.ts'
 
 /** After /nick, how long to wait until the new node has found the former peers again. */
 const RETURN_TIMEOUT_MS = 3_000
@@ -84,7 +84,7 @@ class Chat {
   readonly #options: ChatOptions
   readonly #interactive: boolean
   readonly #conversation: Conversation
-  readonly #history: History | undefined
+  readonly #history: InputHistory | undefined
   readonly #left = new AbortController()
   #terminal: ChatTerminal | undefined
   #lyre: Lyre
@@ -111,7 +111,7 @@ class Chat {
       quit: () => this.#left.abort(),
     })
     if (history !== undefined) {
-      this.#history = new History(history, (line) => this.#conversation.notice(line))
+      this.#history = new InputHistory(history, (line) => this.#conversation.notice(line))
     }
   }
 

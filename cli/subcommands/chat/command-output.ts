@@ -1,7 +1,7 @@
 // Formats the output of the chat commands that list rooms, people and the own node.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
-import type { Presence } from '../../shared/absent-peers.ts'
+import type { AbsentPeers } from '../../shared/absent-peers.ts'
 import type { Rooms } from '../../shared/chat-rooms.ts'
 import { type EventFormatter, formatTime, listNames } from '../../shared/event-formatter.ts'
 import { comparePeers, sorted } from '../../shared/sort-order.ts'
@@ -20,7 +20,7 @@ export interface ChatContext {
   readonly lyre: Lyre
   readonly formatter: EventFormatter
   readonly rooms: Rooms
-  readonly presence: Presence
+  readonly absentPeers: AbsentPeers
   readonly status: ChatStatus
   /** The display name of a room: its group, or `@bob` for a private room. */
   labelOf(room: string): string
@@ -64,10 +64,13 @@ export function describeWho(context: ChatContext, group: string | undefined): st
 }
 
 /** `bob is away: lunch` */
-export function describePerson({ formatter, status, presence }: ChatContext, peer: Peer): string {
+export function describePerson(
+  { formatter, status, absentPeers }: ChatContext,
+  peer: Peer,
+): string {
   const reason = status.awayOf(peer)
   const name = formatter.nameOf(peer)
-  if (presence.isIgnored(peer)) return `${name} is ignored`
+  if (absentPeers.isIgnored(peer)) return `${name} is ignored`
   if (reason !== undefined) return `${name} is ${describeAway(reason)}`
   return `${name} ${peer.state === 'entered' ? 'is here' : 'does not answer'}`
 }
@@ -105,14 +108,17 @@ export function describePeopleHere({ lyre, formatter }: ChatContext): string {
 }
 
 /** A line for each peer. */
-export function describePeers({ lyre, formatter, presence }: ChatContext, now: number): string[] {
+export function describePeers(
+  { lyre, formatter, absentPeers }: ChatContext,
+  now: number,
+): string[] {
   const peers = peopleIn(lyre)
   if (peers.length === 0) return ['you are alone']
   return peers.map((peer) => {
     const groups = sanitize(sorted(peer.groups).join(', ')) || 'no group'
-    const since = presence.quietSince(peer.uuid)
+    const since = absentPeers.quietSince(peer.uuid)
     const quiet = since === undefined ? '' : `, not heard since ${formatTime({ at: since, now })}`
-    const ignored = presence.isIgnored(peer) ? ', ignored' : ''
+    const ignored = absentPeers.isIgnored(peer) ? ', ignored' : ''
     const state = `${peer.state}${quiet}${ignored}`
     return `${formatter.nameOf(peer)}: ${state}, in ${groups}, ${sanitize(peer.endpoint)}, ${peer.uuid}`
   })

@@ -9,7 +9,7 @@ import {
   type Peer,
   UsageError,
 } from '../../../src/index.ts'
-import { Presence } from '../../shared/absent-peers.ts'
+import { AbsentPeers } from '../../shared/absent-peers.ts'
 import { ROOM_LINES_MAX, type RoomSummary, Rooms } from '../../shared/chat-rooms.ts'
 import { EventFormatter, formatTime, pluralize } from '../../shared/event-formatter.ts'
 import { FIREWALL_ADVICE } from '../../shared/incomplete-results.ts'
@@ -42,7 +42,7 @@ import {
   PRIVATE_COMMANDS,
   parseCommand,
 } from './commands.ts'
-import { Deliveries } from './delivery-tracker.ts'
+import { ChatDeliveryTracker } from './delivery-tracker.ts'
 import { EarlierLines } from './earlier.ts'
 import type { AgedLine } from './earlier-lines-codec.ts'
 import { addresseesOf, findPerson, matchPeople } from './name-lookup.ts'
@@ -81,12 +81,12 @@ export interface ConversationOptions {
 }
 
 export class Conversation {
-  readonly deliveries = new Deliveries()
+  readonly deliveries = new ChatDeliveryTracker()
   readonly unreached = new UnreachedMembers((line) => this.notice(line))
   readonly sent: SentFiles
   readonly #options: ConversationOptions
   readonly #rooms = new Rooms()
-  readonly #presence = new Presence()
+  readonly #absentPeers = new AbsentPeers()
   #display: Display | undefined
   readonly #received: ReceivedFiles
   readonly #whispers: Whispers
@@ -110,7 +110,7 @@ export class Conversation {
 
     const notice = (line: string): void => this.notice(line)
     const refuse = (line: string): void => this.#refuse(line)
-    const isIgnored = (peer: Peer): boolean => this.#presence.isIgnored(peer)
+    const isIgnored = (peer: Peer): boolean => this.#absentPeers.isIgnored(peer)
     const nameOf = (peer: Peer): string => this.#formatter.nameOf(peer)
 
     this.sent = new SentFiles(lyre, {
@@ -238,13 +238,13 @@ export class Conversation {
     const now = Date.now()
     const { json, bell } = this.#options
     const message = event.type === 'shout' || event.type === 'whisper'
-    if (message && this.#presence.isIgnored(event.peer)) return
+    if (message && this.#absentPeers.isIgnored(event.peer)) return
     if (event.type === 'warning' && event.code === 'offer-failed') {
       this.notice(sanitize(event.text))
       return
     }
 
-    this.#presence.handleEvent(event, now)
+    this.#absentPeers.handleEvent(event, now)
     this.pollPresence(now)
     const room = event.type === 'whisper' ? this.#whispers.handleWhisper(event.peer) : undefined
     if (event.type === 'overrun') this.#hasFailed = true
@@ -262,13 +262,13 @@ export class Conversation {
   /** Reports quiet peers that respond again, and departed peers that have not returned. Neither has an event, so call it once a second. */
   pollPresence(now: number): void {
     this.#reportDepartures(now)
-    for (const peer of this.#presence.takeReturned(this.#lyre)) {
+    for (const peer of this.#absentPeers.takeReturned(this.#lyre)) {
       if (this.#isRelevant(peer)) this.#announce(`${this.#formatter.nameOf(peer)} is back`)
     }
   }
 
   #reportDepartures(now: number): void {
-    for (const { peer, text, at } of this.#presence.takeDepartures(now)) {
+    for (const { peer, text, at } of this.#absentPeers.takeDepartures(now)) {
       if (this.#isRelevant(peer)) this.#post(text, { at })
     }
   }
@@ -312,12 +312,12 @@ export class Conversation {
     this.#returning.delete(peer.uuid)
     if (isVisitor(peer) && lost === 0) return undefined
     if (lost > 0 && !this.#isRelevant(peer)) return text
-    return this.#presence.postpone(peer, { cause, at: now, text }) ? undefined : text
+    return this.#absentPeers.postpone(peer, { cause, at: now, text }) ? undefined : text
   }
 
   #describeEnter(peer: Peer, text: string): string | undefined {
     if (isVisitor(peer) || this.#returning.has(peer.uuid)) return undefined
-    const former = this.#presence.takeFormer(peer)
+    const former = this.#absentPeers.takeFormer(peer)
     if (former === undefined) return text
     const isRenamed = former.peer.name !== peer.name
     if (!isRenamed && former.reported) return text
@@ -337,8 +337,8 @@ export class Conversation {
   }
 
   #showEarlier(group: string, source: Peer, given: readonly AgedLine[]): void {
-    const lines = given.filter((line) => !this.#presence.isIgnored(line))
-    if (lines.length === 0 || this.#presence.isIgnored(source)) return
+    const lines = given.filter((line) => !this.#absentPeers.isIgnored(line))
+    if (lines.length === 0 || this.#absentPeers.isIgnored(source)) return
     const what = `${pluralize(lines.length, 'earlier line')} of ${sanitize(group)}`
     this.#post(this.#formatter.notice(`${this.#formatter.nameOf(source)} remembers ${what}`), {
       group,
@@ -661,7 +661,7 @@ export class Conversation {
 
   #ignore(name: string): void {
     if (name === '') {
-      const ignored = peopleIn(this.#lyre).filter((peer) => this.#presence.isIgnored(peer))
+      const ignored = peopleIn(this.#lyre).filter((peer) => this.#absentPeers.isIgnored(peer))
       const names = ignored.map((peer) => this.#formatter.nameOf(peer)).join(', ') || 'nobody'
       this.notice(`you ignore ${names}; /ignore NAME changes that`)
       return
@@ -669,7 +669,7 @@ export class Conversation {
     const peer = findPerson(this.#context, name, '/ignore NAME')?.peer
     if (peer === undefined) return
     const shown = this.#formatter.nameOf(peer)
-    const isIgnored = this.#presence.toggleIgnored(peer)
+    const isIgnored = this.#absentPeers.toggleIgnored(peer)
     this.notice(
       isIgnored
         ? `you ignore ${shown}; /ignore ${shown} shows their messages again`
@@ -786,7 +786,7 @@ export class Conversation {
       lyre: this.#lyre,
       formatter: this.#formatter,
       rooms: this.#rooms,
-      presence: this.#presence,
+      absentPeers: this.#absentPeers,
       status: this.#status,
       labelOf: (room) => this.#whispers.labelOf(room),
       notice: (line) => this.notice(line),

@@ -2,7 +2,7 @@
 // to each set of recipients.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
-import { Recent } from '../../shared/bounded-cache.ts'
+import { BoundedCache } from '../../shared/bounded-cache.ts'
 
 /** For how many exited peers the count of lost messages is kept, so that the chat can show it later. */
 const SETTLED_MAX = 1_024
@@ -19,14 +19,14 @@ export interface Outcome {
 }
 
 /** Tracks the delivery of the messages of one chat. */
-export class Deliveries {
+export class ChatDeliveryTracker {
   /** How many messages each peer was sent, by uuid. */
   readonly #counts = new Map<string, number>()
   /** How many of the last messages each peer may not have read, by uuid. It has no entry for a peer that has read all. */
   readonly #unread = new Map<string, number>()
   /** For each set of recipients, maps each recipient that still awaits settle() to the number of the set's last message. */
   readonly #open = new Map<string, Map<string, number>>()
-  readonly #lostCounts = new Recent<string, number>(SETTLED_MAX)
+  readonly #lostCounts = new BoundedCache<string, number>(SETTLED_MAX)
   #sent = 0
   #unheard = 0
   #lost = 0

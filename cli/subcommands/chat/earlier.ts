@@ -4,7 +4,7 @@ import type { Channel, Lyre, Peer } from '../../../src/index.ts'
 import { beginningOf, shortened } from '../../shared/event-formatter.ts'
 import { CatchUp } from './catch-up.ts'
 import { type AgedLine, decodeEarlier, type EarlierMessage } from './earlier-lines-codec.ts'
-import { RoomMemory, type StoredLine } from './recent-lines.ts'
+import { RecentRoomLines, type StoredLine } from './recent-lines.ts'
 
 const CHANNEL = 'lyre/chat'
 
@@ -12,7 +12,7 @@ const CHANNEL = 'lyre/chat'
 export type ShowEarlier = (group: string, source: Peer, lines: readonly AgedLine[]) => void
 
 interface Room {
-  readonly memory: RoomMemory
+  readonly recentLines: RecentRoomLines
   /** The uuids of the members to which we have sent our stored lines. */
   readonly served: Set<string>
   readonly catchUp: CatchUp | undefined
@@ -57,24 +57,24 @@ export class EarlierLines {
     })
 
     for (const group of lyre.ownGroups()) {
-      this.join(group, former === undefined ? undefined : former.#rooms.get(group)?.memory)
+      this.join(group, former === undefined ? undefined : former.#rooms.get(group)?.recentLines)
     }
   }
 
   /** Starts storing the lines of a room that the node has joined, and fetches the missed ones if `show` was given. */
-  join(room: string, memory = new RoomMemory()): void {
+  join(room: string, recentLines = new RecentRoomLines()): void {
     const lyre = this.#lyre
     const show = this.#show
     const catchUp =
       show &&
       new CatchUp({
         clock: lyre.clock,
-        memory,
+        recentLines,
         send: (uuid, type) => this.#send(uuid, { type, room }),
         synced: (signal) => lyre.synced({ group: room, signal }),
         show: (source, lines) => show(room, source, this.#withAges(lines)),
       })
-    this.#rooms.set(room, { memory, served: new Set(), catchUp })
+    this.#rooms.set(room, { recentLines, served: new Set(), catchUp })
     for (const { uuid } of lyre.peersInGroup(room)) catchUp?.meet(uuid)
   }
 
@@ -91,7 +91,7 @@ export class EarlierLines {
   }
 
   #keep(group: string, { uuid, name }: Pick<Peer, 'uuid' | 'name'>, text: string): void {
-    this.#rooms.get(group)?.memory.add({ uuid, name, text, at: this.#lyre.clock.uptime() })
+    this.#rooms.get(group)?.recentLines.add({ uuid, name, text, at: this.#lyre.clock.uptime() })
   }
 
   #part({ uuid }: Peer, group: string): void {
@@ -104,7 +104,7 @@ export class EarlierLines {
     const message = decodeEarlier(content)
     const room = message && this.#rooms.get(message.room)
     if (message === undefined || room === undefined || !this.#isMember(peer, message.room)) return
-    const { lines } = room.memory
+    const { lines } = room.recentLines
     if (message.type === 'has') room.catchUp?.handleHas(peer.uuid, message.count)
     else if (message.type === 'lines') room.catchUp?.handleLines(peer, message.lines)
     else if (lines.length === 0 || room.served.has(peer.uuid)) return

@@ -14,7 +14,7 @@ const SPARE_LINES = 100
 const PRIVATE = { mode: 0o600 }
 
 /** A history file. Call close() at the end. It is opened for each entry, because another session may have replaced it. */
-export class History {
+export class InputHistory {
   readonly #path: string
   readonly #failed: (message: string) => void
   #lines: string[]

@@ -41,12 +41,12 @@ export function findPerson(
 }
 
 function describeAbsence(
-  { presence, formatter }: ChatContext,
+  { absentPeers, formatter }: ChatContext,
   line: string,
   usage: string,
 ): string {
   const [wanted = ''] = line.split(/\s/)
-  const gone = presence.gone(line)
+  const gone = absentPeers.gone(line)
   if (gone === undefined) {
     return wanted === '' ? `type a name, too: ${usage}` : `${sanitize(wanted)} is not here`
   }

@@ -2,7 +2,7 @@
 
 import { type Lyre, type Peer, UsageError } from '../../../src/index.ts'
 import { type FetchProgress, listOffers, type Offer } from '../../../src/libraries/files/index.ts'
-import { Recent } from '../../shared/bounded-cache.ts'
+import { BoundedCache } from '../../shared/bounded-cache.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { formatSize } from '../../terminal/transfer-progress.ts'
 import { describeOmissions, listOf } from '../files/formatting.ts'
@@ -48,7 +48,7 @@ export class ReceivedFiles {
 
   constructor(lyre: Lyre, options: ReceivedFilesOptions) {
     this.#lyre = lyre
-    this.#options = { ...options, announced: new Recent(OFFERS_MAX) }
+    this.#options = { ...options, announced: new BoundedCache(OFFERS_MAX) }
   }
 
   /** Whether files are being saved. */

@@ -16,7 +16,7 @@ export interface StoredLine {
 }
 
 /** The newest lines of a room, oldest first. */
-export class RoomMemory {
+export class RecentRoomLines {
   #lines: StoredLine[] = []
   #bytes = 0
   /** The time of the newest evicted line. merge() skips older lines, because they may have been shown already. */

@@ -8,7 +8,7 @@ import {
   offers,
   privateOffers,
 } from '../../../src/libraries/files/index.ts'
-import { Recent } from '../../shared/bounded-cache.ts'
+import { BoundedCache } from '../../shared/bounded-cache.ts'
 import { describeMissing } from '../../shared/incomplete-results.ts'
 import { sortedOffers } from '../../shared/sort-order.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
@@ -28,7 +28,7 @@ export interface RoomOffersOptions {
   /** The name of a peer on the screen. */
   nameOf(peer: Peer): string
   /** The offers that the user already knows, keyed by group and id. */
-  readonly announced: Recent<string, true>
+  readonly announced: BoundedCache<string, true>
 }
 
 /** How an offer is announced, after the name of its sender. */
@@ -45,7 +45,7 @@ export class RoomOffers {
   /** New offers that may need announcing, with their arrival times. */
   readonly #fresh = new Map<Offer, number>()
   /** When each sender last announced an offer itself, by name. */
-  readonly #announcedAt = new Recent<string, number>(OFFERS_MAX)
+  readonly #announcedAt = new BoundedCache<string, number>(OFFERS_MAX)
   readonly #end: () => void
   /** Whether all nodes have answered a search for offers once. Later offers are pushed, so no further search is needed. */
   #isComplete = false

@@ -3,13 +3,13 @@
 import type { Peer } from '../../../src/index.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { type ChatContext, describeAway } from './command-output.ts'
-import type { Deliveries } from './delivery-tracker.ts'
+import type { ChatDeliveryTracker } from './delivery-tracker.ts'
 import { findPerson } from './name-lookup.ts'
 import { privateRoom } from './private-rooms.ts'
 
 /** The dependencies of Whispers. */
 export interface WhispersOptions {
-  readonly deliveries: Deliveries
+  readonly deliveries: ChatDeliveryTracker
   context(): ChatContext
   /** Shows a message that we sent, and stores it in `room` (by default the current room). */
   echo(text: string, room: string | undefined): void

@@ -11,23 +11,23 @@ export async function executeLine(
   supervisor: Supervisor,
   rebuild: () => void,
 ): Promise<string[]> {
-  const [verb, ...words] = line.trim().split(/\s+/)
+  const [command, ...words] = line.trim().split(/\s+/)
   const describe = (name: string): string => `${name} ${supervisor.stateOf(name)}`
   const { names } = supervisor
-  if (verb === '') return []
-  if (verb === 'list') return names.map(describe)
-  if (verb === 'restart' && words.length === 0) {
+  if (command === '') return []
+  if (command === 'list') return names.map(describe)
+  if (command === 'restart' && words.length === 0) {
     rebuild()
     return []
   }
-  if ((verb !== 'on' && verb !== 'off') || words.length === 0) return [TYPING_HELP]
+  if ((command !== 'on' && command !== 'off') || words.length === 0) return [TYPING_HELP]
 
   const unknown = words.find((word) => select(names, word).length === 0)
   if (unknown !== undefined)
     return [`no machine or program is called ${unknown}. There are: ${names.join(', ')}`]
 
   const chosen = words.flatMap((word) => select(names, word))
-  if (verb === 'on') supervisor.switchOn(chosen)
+  if (command === 'on') supervisor.switchOn(chosen)
   else await supervisor.switchOff(chosen)
   return chosen.map(describe)
 }

@@ -3,12 +3,12 @@
 import type { PeerStatus } from '../../../src/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import type { Questions } from '../../terminal/prompts.ts'
+import type { Prompts } from '../../terminal/prompts.ts'
 import {
   type DecisionSettings,
   reviewMaps,
   withDecision,
-  withQuestions,
+  withPrompts,
 } from '../map/unauthorized-entries.ts'
 import { type ListSettings, withList } from './flags.ts'
 import { type ListVisit, report, visitDevices } from './list-change.ts'
@@ -32,14 +32,14 @@ allows, and asks which to write again.`,
 
 function enforce(settings: EnforceSettings, io: ProcessIo): Promise<number> {
   return visitDevices(settings, io, (context) =>
-    withQuestions(io, context.signal, (questions) => enforceList(context, settings, questions)),
+    withPrompts(io, context.signal, (prompts) => enforceList(context, settings, prompts)),
   )
 }
 
 async function enforceList(
   context: ListVisit,
   settings: EnforceSettings,
-  questions: Questions,
+  prompts: Prompts,
 ): Promise<number> {
   const { list, lyre, waiting, print, printJson, printError } = context
   const isDue = !list.list().isEnforced && lyre.device?.roles.includes('owner')
@@ -51,14 +51,14 @@ async function enforceList(
         '\n',
       ),
     )
-    if (!settings.force && !(await isWanted(questions))) {
+    if (!settings.force && !(await isWanted(prompts))) {
       printError('nothing has changed: mend this first, or add --force', [])
       return 1
     }
   }
   const done = 'The list is enforced: nodes refuse what no rule allows, and verify names.'
   const code = await report(context, list.enforce(waiting), { done, reply: 'enforce' })
-  return Math.max(code, await reviewMaps(context, { ...settings, questions }))
+  return Math.max(code, await reviewMaps(context, { ...settings, prompts }))
 }
 
 async function findBreaks({ lyre, list, waiting }: ListVisit): Promise<string[]> {
@@ -99,9 +99,8 @@ function linesOf({ peer, state, problems, omittedCount }: PeerStatus, mayJoin: b
   return isPartial ? [...texts, `${peer.name} has not told all its problems`] : texts
 }
 
-async function isWanted(questions: Questions): Promise<boolean> {
+async function isWanted(prompts: Prompts): Promise<boolean> {
   return (
-    questions.isPerson &&
-    /^y(es)?$/i.test(await questions.ask('Enforce the list all the same? (y/n) '))
+    prompts.isPerson && /^y(es)?$/i.test(await prompts.ask('Enforce the list all the same? (y/n) '))
   )
 }

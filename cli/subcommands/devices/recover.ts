@@ -9,7 +9,7 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
 import { perform, type VisitHooks } from '../../shared/subcommand-runner.ts'
 import { asVisitor } from '../../shared/visitor-headers.ts'
-import { Questions } from '../../terminal/prompts.ts'
+import { Prompts } from '../../terminal/prompts.ts'
 import { type DecisionSettings, reviewMaps, withDecision } from '../map/unauthorized-entries.ts'
 import { CHOICES, describeReturns, droppedOf, ID_DIGITS, idsOf } from './dropped-changes.ts'
 import { type ListSettings, machineName, withList } from './flags.ts'
@@ -66,11 +66,11 @@ function recover(settings: RecoverSettings, io: ProcessIo): Promise<number> {
     const { signal, print } = context
     const { name = machineName(), without = [], deviceKey, wait } = settings
     const networkKey = keyFileOf(settings, io)
-    const questions = new Questions(io, signal)
+    const prompts = new Prompts(io, signal)
     let recovery: Recovery | undefined
 
     try {
-      const recoveryKey = await questions.ask('Recovery key: ')
+      const recoveryKey = await prompts.ask('Recovery key: ')
       const node = asVisitor({ ...nodeOptions(settings), name: undefined })
       print('Gathering the list from the devices.')
       recovery = await openRecovery({
@@ -84,7 +84,7 @@ function recover(settings: RecoverSettings, io: ProcessIo): Promise<number> {
         signal,
       })
 
-      const drop = await decide(recovery, settings, { ...context, questions })
+      const drop = await decide(recovery, settings, { ...context, prompts })
       if (drop === undefined) return 1
 
       const removed = without.length === 0 ? '' : `, and ${without.join(', ')} is revoked`
@@ -102,7 +102,7 @@ function recover(settings: RecoverSettings, io: ProcessIo): Promise<number> {
       await recovery.close()
       const { name: _, ...unnamed } = settings
       const reviewed = await visitDevices({ ...unnamed, key: networkKey }, io, (visit) =>
-        reviewMaps(visit, { ...settings, questions }),
+        reviewMaps(visit, { ...settings, prompts }),
       )
       return Math.max(code, reviewed)
     } catch (error) {
@@ -110,7 +110,7 @@ function recover(settings: RecoverSettings, io: ProcessIo): Promise<number> {
       context.printError(error.message)
       return 1
     } finally {
-      questions.close()
+      prompts.close()
       await recovery?.close()
     }
   })
@@ -120,7 +120,7 @@ function recover(settings: RecoverSettings, io: ProcessIo): Promise<number> {
 async function decide(
   { changes, absent }: Recovery,
   { drop, keep = [], without = [] }: RecoverSettings,
-  { print, printJson, printError, warn, questions }: VisitHooks & { readonly questions: Questions },
+  { print, printJson, printError, warn, prompts }: VisitHooks & { readonly prompts: Prompts },
 ): Promise<string[] | undefined> {
   printJson({ event: 'gathered', time: Date.now(), absent, changes })
   if (absent.length > 0 && without.length > 0) {
@@ -139,7 +139,7 @@ async function decide(
 
   const kept = idsOf(changes, keep)
   if (drop !== undefined) return droppedOf(changes, drop, kept)
-  if (!questions.isPerson) {
+  if (!prompts.isPerson) {
     printError(
       `nothing has changed: say which of these changes are not yours, as in ${ownCommand()} devices recover --drop none`,
     )
@@ -148,7 +148,7 @@ async function decide(
 
   for (;;) {
     const words = splitList(
-      await questions.ask(`Which of these are not yours? Type ${CHOICES}. "except" may follow: `),
+      await prompts.ask(`Which of these are not yours? Type ${CHOICES}. "except" may follow: `),
     ).flatMap((word) => word.split(/\s+/))
     try {
       const end = words.includes('except') ? words.indexOf('except') : words.length

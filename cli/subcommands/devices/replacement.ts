@@ -17,6 +17,6 @@ export function finishReplacement(
       done,
       reply: 'replace',
     })
-    return Math.max(code, await reviewMaps(context, { questions: undefined }))
+    return Math.max(code, await reviewMaps(context, { prompts: undefined }))
   })
 }

@@ -4,12 +4,12 @@ import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
 import type { ReadStream } from 'node:tty'
 import type { ProcessIo } from '../../shared/process-io.ts'
-import { Questions } from '../../terminal/prompts.ts'
+import { Prompts } from '../../terminal/prompts.ts'
 
 /** The passwords of one command. Without a terminal, they are the lines of standard input. */
 export class Passwords {
   readonly #io: ProcessIo
-  #questions: Questions | undefined
+  #prompts: Prompts | undefined
   #last: string | undefined
 
   constructor(io: ProcessIo) {
@@ -23,8 +23,8 @@ export class Passwords {
     const question = `${attempt === 1 ? '' : 'That password is wrong. '}Password for sudo on ${host}: `
     if ((input as Partial<ReadStream>).isTTY) this.#last = await this.#askHidden(question)
     else {
-      this.#questions ??= new Questions(this.#io, signal)
-      this.#last = await this.#questions.ask(question).catch(() => {
+      this.#prompts ??= new Prompts(this.#io, signal)
+      this.#last = await this.#prompts.ask(question).catch(() => {
         throw new Error(
           'sudo needs a password: run this in a terminal, or write the right one to standard input',
         )
@@ -34,7 +34,7 @@ export class Passwords {
   }
 
   close(): void {
-    this.#questions?.close()
+    this.#prompts?.close()
   }
 
   /** Prompts without echo. Releases the terminal afterwards, because ssh may prompt for the next machine. */

@@ -19,7 +19,7 @@ import { parseSavedObject } from '../../../json/saved-json.ts'
 import { isRecord } from '../../../protocol/base/plain-data.ts'
 import { type LogLine, UsageError } from '../../../src/index.ts'
 import { syncName } from './fsync.ts'
-import { Outages, type StoreCounts, type StoreHandlers } from './write-failures.ts'
+import { type StoreCounts, type StoreHandlers, WriteFailures } from './write-failures.ts'
 
 /** A path. It is a Buffer if it is not valid UTF-8. */
 export type FilePath = string | Buffer
@@ -44,11 +44,11 @@ export const LINE_BYTES_MAX = 1_048_576
 const NAME_LENGTH_MAX = 255
 
 /** Adds lines to a folder. */
-export class Archive {
+export class LogArchive {
   readonly #folder: string
   readonly #rotation: Rotation
   readonly #handlers: StoreHandlers
-  readonly #outages: Outages
+  readonly #writeFailures: WriteFailures
   #file: File
   /** Whether an fsync has failed since the last call of sync(). */
   #hasSyncFailed = false
@@ -58,7 +58,7 @@ export class Archive {
     this.#folder = folder
     this.#rotation = rotation
     this.#handlers = handlers
-    this.#outages = new Outages(handlers)
+    this.#writeFailures = new WriteFailures(handlers)
     try {
       makeFolder(folder)
       this.#file = begin(folder)
@@ -69,7 +69,7 @@ export class Archive {
 
   /** How many lines were written and lost. */
   get counts(): StoreCounts {
-    return this.#outages.counts
+    return this.#writeFailures.counts
   }
 
   /** Writes lines. They are in the file when this returns, even if the process is killed then. */
@@ -79,7 +79,7 @@ export class Archive {
 
   /** Like add(), for lines that are already JSON, without a line feed. */
   addTexts(texts: readonly string[]): void {
-    this.#outages.attempt(texts.length, () => {
+    this.#writeFailures.attempt(texts.length, () => {
       this.#rotate()
       this.#write(Buffer.from(texts.map((text) => `${text}\n`).join('')))
     })
@@ -110,7 +110,7 @@ export class Archive {
       file.syncedBytes = file.bytes
     } catch (error) {
       this.#hasSyncFailed = true
-      this.#outages.fail(0, error as Error)
+      this.#writeFailures.fail(0, error as Error)
     }
   }
 

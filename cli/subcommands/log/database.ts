@@ -17,7 +17,7 @@ import { join } from 'node:path'
 import { pathToFileURL, type URL } from 'node:url'
 import { parseSavedObject } from '../../../json/saved-json.ts'
 import { type LogLine, UsageError } from '../../../src/index.ts'
-import { Recent } from '../../shared/bounded-cache.ts'
+import { BoundedCache } from '../../shared/bounded-cache.ts'
 import { type FilePath, isLine, LINE_BYTES_MAX } from './archive.ts'
 import { COLUMNS, SCHEMA, UPGRADE } from './schema.ts'
 
@@ -95,7 +95,7 @@ export class LogDatabase {
   readonly #database: Database
   readonly #inserts: Partial<Record<Table, Statement>> = {}
   /** For protocol version 1: the latest timestamp of each node and level, and how many records have it. */
-  readonly #alike = new Recent<string, { time: number; count: number }>(ALIKE_MAX)
+  readonly #alike = new BoundedCache<string, { time: number; count: number }>(ALIKE_MAX)
   /** SQLite changes this number when another program writes. */
   readonly #dataVersion: number
   #closed: (() => void) | undefined

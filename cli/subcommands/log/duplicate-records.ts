@@ -1,7 +1,7 @@
 // Recognizes the lines that nodes send again after saving has failed, and counts each record once.
 
 import type { LogLine } from '../../../src/index.ts'
-import { Recent } from '../../shared/bounded-cache.ts'
+import { BoundedCache } from '../../shared/bounded-cache.ts'
 import { type Range, Ranges } from './range-set.ts'
 
 /** Cache size for record streams (one per node run and log level), and separately for the counts of nodes. */
@@ -23,8 +23,8 @@ interface Counts {
 
 /** Detects duplicate lines by their sequence numbers. */
 export class DuplicateDetector {
-  readonly #tracks = new Recent<string, Track>(TRACKS_MAX)
-  readonly #counts = new Recent<string, Counts>(TRACKS_MAX)
+  readonly #tracks = new BoundedCache<string, Track>(TRACKS_MAX)
+  readonly #counts = new BoundedCache<string, Counts>(TRACKS_MAX)
 
   /** Whether this line is a duplicate. Lines without an epoch never are. */
   isRepeat(line: LogLine): boolean {

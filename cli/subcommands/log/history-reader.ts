@@ -4,7 +4,7 @@
 import { statSync } from 'node:fs'
 import { type LogLine, UsageError } from '../../../src/index.ts'
 import { describeDamage } from '../../shared/ndjson-reader.ts'
-import type { Bar } from '../../terminal/progress-line.ts'
+import type { ProgressLine } from '../../terminal/progress-line.ts'
 import { isDatabase, LogDatabase } from './database.ts'
 import { filesOf, readFiles, readingOf } from './file-reader.ts'
 import { HistorySorter } from './history-sorter.ts'
@@ -41,7 +41,7 @@ export async function* readHistory(
   path: string,
   options: {
     readonly signal: AbortSignal
-    readonly bar: Bar
+    readonly bar: ProgressLine
     readonly printError: (why: string) => void
     readonly warn?: (what: string) => void
     /** The database being imported into. It is skipped if it is in the folder. */

@@ -3,10 +3,10 @@
 
 import { heapBytesOf } from '../../../json/saved-json.ts'
 import { type LogLine, UsageError } from '../../../src/index.ts'
-import { Recent } from '../../shared/bounded-cache.ts'
+import { BoundedCache } from '../../shared/bounded-cache.ts'
 import { LateLines } from './late-lines.ts'
 import { type Range, Ranges } from './range-set.ts'
-import { type Run, Runs } from './restart-detection.ts'
+import { RestartDetector, type Run } from './restart-detection.ts'
 
 /** The size of the sort window, in lines. A record that is more than half a window from its sorted position is late. */
 const SORTED_COUNT = 32_768
@@ -44,8 +44,8 @@ interface Entry {
 
 /** Sorts lines, and finds their gaps and restarts. */
 export class HistorySorter {
-  readonly #tracks = new Recent<string, Track>(TRACKS_MAX)
-  readonly #runs = new Runs()
+  readonly #tracks = new BoundedCache<string, Track>(TRACKS_MAX)
+  readonly #restartDetector = new RestartDetector()
   #entries: Entry[] = []
   #bytes = 0
   /** Detects late lines with half the sort window, because the two passes do not sort at the same positions. */
@@ -97,7 +97,7 @@ export class HistorySorter {
   }
 
   #learn(line: LogLine): Pick<Entry, 'run' | 'track'> & { readonly isRepeat?: boolean } {
-    const run = this.#runs.learn(line)
+    const run = this.#restartDetector.learn(line)
     if (run === undefined || line.event === 'restart') return { run, track: undefined }
     const { level, sequence } = line.event === 'record' ? line.record : line
     if (sequence === undefined) return { run, track: undefined }
@@ -141,7 +141,7 @@ export class HistorySorter {
       if (run !== undefined) {
         const { time, node } = line
         const { epoch } = run
-        if (this.#runs.begin(run)) lines.push({ event: 'restart', time, node, epoch })
+        if (this.#restartDetector.begin(run)) lines.push({ event: 'restart', time, node, epoch })
         for (const [sequence, end] of track === undefined ? [] : lossesOf(track, line)) {
           const { level } = track as Track
           lines.push({ event: 'gap', time, node, level, epoch, sequence, count: end - sequence })

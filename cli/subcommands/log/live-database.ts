@@ -17,7 +17,7 @@ import { findFile, makeFolder } from './archive.ts'
 import { Backlog } from './backlog.ts'
 import { BUSY_TIMEOUT_MS, isLocked, LogDatabase } from './database.ts'
 import { syncFile, syncName } from './fsync.ts'
-import { Outages, type StoreCounts, type StoreHandlers } from './write-failures.ts'
+import { type StoreCounts, type StoreHandlers, WriteFailures } from './write-failures.ts'
 
 /** The clock of the stores. */
 export type Timers = Pick<Network, 'now' | 'schedule'>
@@ -57,7 +57,7 @@ export class LiveDatabase {
   readonly #path: string
   readonly #handlers: StoreHandlers
   readonly #timers: Timers
-  readonly #outages: Outages
+  readonly #writeFailures: WriteFailures
   /** Lines that are not written yet, because another program has locked the database. */
   readonly #waiting = new Backlog(WAITING_BYTES_MAX)
   /** Written lines that a copy of the file may lack. */
@@ -76,18 +76,18 @@ export class LiveDatabase {
     this.#path = path
     this.#handlers = handlers
     this.#timers = timers
-    this.#outages = new Outages(handlers)
+    this.#writeFailures = new WriteFailures(handlers)
     this.#open()
   }
 
   get counts(): StoreCounts {
-    return this.#outages.counts
+    return this.#writeFailures.counts
   }
 
   /** Writes lines, or keeps them while the database is locked. */
   add(lines: readonly LogLine[]): void {
     const dropped = this.#waiting.add(lines, this.#timers.now)
-    if (dropped > 0) this.#outages.fail(dropped, new Error(LOCKED))
+    if (dropped > 0) this.#writeFailures.fail(dropped, new Error(LOCKED))
     if (this.#lock === 'none') this.#write()
     this.#plan()
   }
@@ -104,7 +104,7 @@ export class LiveDatabase {
       if (findFile(wal) !== undefined) syncFile(wal)
       if (!opened.isNameSynced) syncName(opened.path)
     } catch (error) {
-      this.#outages.fail(0, error as Error)
+      this.#writeFailures.fail(0, error as Error)
       return false
     }
     opened.isSynced = opened.isNameSynced = true
@@ -116,7 +116,7 @@ export class LiveDatabase {
     this.#opened?.database.setBusyTimeout(BUSY_TIMEOUT_MS)
     this.#write()
     const unsaved = [...this.#waiting.take(), ...(this.#opened ? [] : this.#recent.take())]
-    if (unsaved.length > 0) this.#outages.fail(unsaved.length, new Error(LOCKED))
+    if (unsaved.length > 0) this.#writeFailures.fail(unsaved.length, new Error(LOCKED))
     this.#opened?.database.checkpoint('PASSIVE')
     this.#closeFile()
     this.#completeMoved(() => true)
@@ -129,7 +129,7 @@ export class LiveDatabase {
       if (!isWhole && !isLastChance(opened)) continue
       this.#moved.delete(opened)
       close(opened)
-      if (!isWhole) this.#outages.fail(count, new Error(STILL_READ))
+      if (!isWhole) this.#writeFailures.fail(count, new Error(STILL_READ))
     }
   }
 
@@ -168,14 +168,14 @@ export class LiveDatabase {
       this.#insert(opened, lines)
       this.#recent.add(this.#waiting.take(), this.#timers.now)
       this.#lock = 'none'
-      this.#outages.succeed(lines.length)
+      this.#writeFailures.succeed(lines.length)
     } catch (error) {
       if (isLocked(error)) {
         if (this.#lock === 'none') this.#lock = 'found'
         return
       }
       this.#lock = 'none'
-      this.#outages.fail(this.#waiting.take().length, error as Error)
+      this.#writeFailures.fail(this.#waiting.take().length, error as Error)
     }
   }
 

@@ -2,7 +2,7 @@
 
 import { uncoloured } from '../../../json/strip-ansi.ts'
 import type { LogLine, LogLineNode } from '../../../src/index.ts'
-import { Recent } from '../../shared/bounded-cache.ts'
+import { BoundedCache } from '../../shared/bounded-cache.ts'
 import { ColumnFormatter } from '../../terminal/column-formatter.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { formatPreciseDuration } from '../../terminal/durations.ts'
@@ -25,10 +25,10 @@ const COLOURS: Readonly<Record<string, number>> = { error: 31, warning: 33 }
 export class LogFormatter {
   readonly #columns: ColumnFormatter
   /** The names of nodes by their id, and the ids by name. */
-  readonly #names = new Recent<string, string>(NODES_MAX)
-  readonly #owners = new Recent<string, string>(NODES_MAX)
+  readonly #names = new BoundedCache<string, string>(NODES_MAX)
+  readonly #owners = new BoundedCache<string, string>(NODES_MAX)
   /** The clock offset that was last shown for each node. */
-  readonly #offsets = new Recent<string, number>(NODES_MAX)
+  readonly #offsets = new BoundedCache<string, number>(NODES_MAX)
 
   constructor(options: { readonly dated?: boolean } = {}) {
     this.#columns = new ColumnFormatter(options)

@@ -3,7 +3,7 @@
 import { UsageError } from '../../../src/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { perform } from '../../shared/subcommand-runner.ts'
-import { Bar } from '../../terminal/progress-line.ts'
+import { ProgressLine } from '../../terminal/progress-line.ts'
 import { ClockMismatches } from './clock-mismatches.ts'
 import { LogDatabase } from './database.ts'
 import { readHistory, trackFailures } from './history-reader.ts'
@@ -25,7 +25,7 @@ interface ImportSettings {
 export function query(settings: QuerySettings, io: ProcessIo, path: string): Promise<number> {
   return perform(settings, io, async ({ print, printJson, output, printError, warn, signal }) => {
     // On a terminal, the records themselves show the progress.
-    const bar = new Bar({ shown: process.stdout.isTTY !== true })
+    const bar = new ProgressLine({ shown: process.stdout.isTTY !== true })
     const formatter = new LogFormatter({ dated: true })
     const failures = trackFailures(printError)
     const isWanted = filterOf(settings)
@@ -67,7 +67,7 @@ export function importLogs(settings: ImportSettings, io: ProcessIo, path: string
     const failures = trackFailures(printError)
     let [records, added] = [0, 0]
     try {
-      const bar = new Bar({ shown: true })
+      const bar = new ProgressLine({ shown: true })
       const options = { bar, printError: failures.printError, warn, signal, target: sqlite }
       for await (const lines of readHistory(path, options)) {
         records += lines.filter(({ event }) => event === 'record').length

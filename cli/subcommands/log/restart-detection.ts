@@ -2,7 +2,7 @@
 // node if they have the same uuid or the same stable id.
 
 import type { LogLine } from '../../../src/index.ts'
-import { Recent } from '../../shared/bounded-cache.ts'
+import { BoundedCache } from '../../shared/bounded-cache.ts'
 
 /** How many runs and nodes are remembered. */
 const RUNS_MAX = 32_768
@@ -29,10 +29,10 @@ interface NodeRuns {
 }
 
 /** Finds the restarts. */
-export class Runs {
-  readonly #runs = new Recent<string, Run>(RUNS_MAX)
-  readonly #stableIds = new Recent<string, string>(RUNS_MAX)
-  readonly #byNode = new Recent<string, NodeRuns>(RUNS_MAX)
+export class RestartDetector {
+  readonly #runs = new BoundedCache<string, Run>(RUNS_MAX)
+  readonly #stableIds = new BoundedCache<string, string>(RUNS_MAX)
+  readonly #byNode = new BoundedCache<string, NodeRuns>(RUNS_MAX)
 
   /** Learns from a line, in any order and any number of times. @returns its run, if the line names one. */
   learn(line: LogLine): Run | undefined {

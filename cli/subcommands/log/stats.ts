@@ -2,14 +2,14 @@
 // times.
 
 import { type LogFields, type LogLine, UsageError } from '../../../src/index.ts'
-import { dropOldest, Recent } from '../../shared/bounded-cache.ts'
+import { BoundedCache, dropOldest } from '../../shared/bounded-cache.ts'
 import { formatTime } from '../../shared/event-formatter.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { compareTexts } from '../../shared/sort-order.ts'
 import { perform } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { formatPreciseDuration } from '../../terminal/durations.ts'
-import { Bar } from '../../terminal/progress-line.ts'
+import { ProgressLine } from '../../terminal/progress-line.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { ClockMismatches } from './clock-mismatches.ts'
 import { readHistory, trackFailures } from './history-reader.ts'
@@ -39,13 +39,13 @@ interface StatsSettings extends Pick<LogFilter, 'peer' | 'level' | 'since' | 'un
 /** Shows figures about each node of saved logs. */
 export function stats(settings: StatsSettings, io: ProcessIo, path: string): Promise<number> {
   return perform(settings, io, async ({ print, printJson, printError, warn, signal }) => {
-    const bar = new Bar({ shown: true })
+    const bar = new ProgressLine({ shown: true })
     const failures = trackFailures(printError)
     const isWanted = filterOf(settings)
     const mismatches = new ClockMismatches(settings)
 
     const nodes = new Map<string, NodeStats>()
-    const stableIds = new Recent<string, string>(NODES_MAX)
+    const stableIds = new BoundedCache<string, string>(NODES_MAX)
     let lineCount = 0
     let joinedSize = OPEN_RUNS
 
@@ -90,7 +90,10 @@ export function stats(settings: StatsSettings, io: ProcessIo, path: string): Pro
 }
 
 /** Merges older runs to free memory, because a cron job may add a run each minute. */
-function mergeEarlierRuns(nodes: Map<string, NodeStats>, stableIds: Recent<string, string>): void {
+function mergeEarlierRuns(
+  nodes: Map<string, NodeStats>,
+  stableIds: BoundedCache<string, string>,
+): void {
   const byAge = [...nodes.values()].sort((one, other) => one.lastLine - other.lastLine)
   const earlier = byAge.slice(0, -OPEN_RUNS)
   const joined = new Set(mergeRuns(earlier, stableIds))
@@ -101,7 +104,10 @@ function mergeEarlierRuns(nodes: Map<string, NodeStats>, stableIds: Recent<strin
  * Merges the statistics of runs with the same stable id. Runs that overlap in time indicate a copied state folder, so they stay separate,
  * unless the later run is marked as a restart.
  */
-function mergeRuns(nodes: Iterable<NodeStats>, stableIds: Recent<string, string>): NodeStats[] {
+function mergeRuns(
+  nodes: Iterable<NodeStats>,
+  stableIds: BoundedCache<string, string>,
+): NodeStats[] {
   const latest = new Map<string, NodeStats>()
   const joined: NodeStats[] = []
   // Sort by start time, because the last records of a run may be saved long after those of the next run.

@@ -3,7 +3,7 @@
 
 import type { Collector, LogLine } from '../../../src/index.ts'
 import type { VisitHooks } from '../../shared/subcommand-runner.ts'
-import { Archive, ROTATION } from './archive.ts'
+import { LogArchive, ROTATION } from './archive.ts'
 import { LiveDatabase, type Timers } from './live-database.ts'
 import type { StoreCounts, StoreHandlers } from './write-failures.ts'
 
@@ -63,7 +63,7 @@ export class Stores {
         ageMaxMs: rotateTime ?? ROTATION.ageMaxMs,
       }
       // Write to the folder first, because the database can be filled from the folder later.
-      const store = new Archive(save, rotation, this.#handlersOf(save))
+      const store = new LogArchive(save, rotation, this.#handlersOf(save))
       this.#stores.unshift({ path: save, store })
     }
     this.#trustAll()

@@ -22,7 +22,7 @@ export interface StoreCounts {
 const RECOVERY_MS = 1_000
 
 /** Watches the writes of one store. */
-export class Outages {
+export class WriteFailures {
   readonly #handlers: StoreHandlers
   #savedCount = 0
   #lostCount = 0

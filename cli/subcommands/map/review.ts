@@ -14,7 +14,7 @@ import {
   type DecisionSettings,
   reviewMaps,
   withDecision,
-  withQuestions,
+  withPrompts,
 } from './unauthorized-entries.ts'
 
 /** Declares the flags and the action of `lyre map review`. */
@@ -45,8 +45,8 @@ function review(
       reportEmpty(context, {}, 'has a map open')
       return 1
     }
-    const code = await withQuestions(io, context.signal, (questions) =>
-      reviewMaps(context, { ...settings, questions, maps, looksAhead: true }),
+    const code = await withPrompts(io, context.signal, (prompts) =>
+      reviewMaps(context, { ...settings, prompts, maps, looksAhead: true }),
     )
     if (code === 0) context.print(`A rule allows each entry of ${sanitize(listNames(maps))}.`)
     return code

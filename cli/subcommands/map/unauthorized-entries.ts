@@ -18,7 +18,7 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import { commaSeparated } from '../../shared/subcommand.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
-import { Questions } from '../../terminal/prompts.ts'
+import { Prompts } from '../../terminal/prompts.ts'
 import { tableOfEntries } from './entry-table.ts'
 import { writeAll } from './write-helpers.ts'
 
@@ -31,7 +31,7 @@ export interface DecisionSettings {
 /** The options of a review. */
 export interface Review extends DecisionSettings {
   /** Prompts the user. If undefined, only the entries of replaced devices are rewritten, and other entries are left alone. */
-  readonly questions: Questions | undefined
+  readonly prompts: Prompts | undefined
   /** Default: all maps that peers have open. */
   readonly maps?: readonly string[] | undefined
   /** Whether to include entries that will become unauthorized once the device list is enforced. */
@@ -58,16 +58,16 @@ function parseChoice(word: string): string {
 }
 
 /** Lets `act` ask a person, and then stops reading the input. */
-export async function withQuestions(
+export async function withPrompts(
   io: ProcessIo,
   signal: AbortSignal,
-  act: (questions: Questions) => Promise<number>,
+  act: (prompts: Prompts) => Promise<number>,
 ): Promise<number> {
-  const questions = new Questions(io, signal)
+  const prompts = new Prompts(io, signal)
   try {
-    return await act(questions)
+    return await act(prompts)
   } finally {
-    questions.close()
+    prompts.close()
   }
 }
 
@@ -77,9 +77,7 @@ export function reviewAfterChange(
   settings: DecisionSettings,
   io: ProcessIo,
 ): Promise<number> {
-  return withQuestions(io, context.signal, (questions) =>
-    reviewMaps(context, { ...settings, questions }),
-  )
+  return withPrompts(io, context.signal, (prompts) => reviewMaps(context, { ...settings, prompts }))
 }
 
 /** Reviews one map at a time, because each may take much memory. @returns the exit code: 1 if stranded entries remain, or may remain. */
@@ -134,7 +132,7 @@ async function reviewMap(
 
   const others = found.filter((entry) => !inherited.has(entry))
   const entries = list.isEnforced || review.looksAhead ? others : others.filter(isRevoked)
-  if (entries.length === 0 || review.questions === undefined) return true
+  if (entries.length === 0 || review.prompts === undefined) return true
 
   printJson({
     event: 'stranded',
@@ -200,13 +198,11 @@ async function decide(
   map: string,
   entries: readonly ReviewedEntry[],
 ): Promise<DecisionSettings> {
-  const { keepEntries, dropEntries, questions } = review
-  if (keepEntries !== undefined || dropEntries !== undefined || !questions?.isPerson) return review
+  const { keepEntries, dropEntries, prompts } = review
+  if (keepEntries !== undefined || dropEntries !== undefined || !prompts?.isPerson) return review
 
   for (;;) {
-    const answer = await questions.ask(
-      'Which do you confirm? Type all, none, or keys with commas: ',
-    )
+    const answer = await prompts.ask('Which do you confirm? Type all, none, or keys with commas: ')
     const words = answer === 'none' ? [] : splitList(answer === 'all' ? '*' : answer)
     const choices = words.map((word) => `${map}/${word}`)
 
@@ -220,7 +216,7 @@ async function decide(
     const hasOthers = entries.some(
       ({ key, value }) => value !== undefined && !isChosen(choices, map, key),
     )
-    const drops = hasOthers && /^y(es)?$/i.test(await questions.ask('Delete the others? (y/n) '))
+    const drops = hasOthers && /^y(es)?$/i.test(await prompts.ask('Delete the others? (y/n) '))
     return { keepEntries: choices, dropEntries: drops ? ['*'] : [] }
   }
 }

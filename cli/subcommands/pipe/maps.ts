@@ -60,8 +60,8 @@ export class PipeMaps {
 
   /** Executes one of MAP_COMMANDS. @returns its reply, which has `error` if it has failed. */
   async run(command: Command): Promise<JsonLine> {
-    const { [command.verb]: map, key } = command.fields
-    const head = { reply: command.verb, map, key }
+    const { [command.type]: map, key } = command.fields
+    const head = { reply: command.type, map, key }
     try {
       return { ...head, ...(await this.#execute(map as string, command)) }
     } catch (error) {
@@ -80,18 +80,18 @@ export class PipeMaps {
   }
 
   async #execute(name: string, command: Command): Promise<object | undefined> {
-    const { verb, fields } = command
-    if (verb === 'mapClose') return void (await this.#forget(name)?.close())
-    if (verb === 'mapOpen') return void (await this.#openMap(name, fields))
+    const { type, fields } = command
+    if (type === 'mapClose') return void (await this.#forget(name)?.close())
+    if (type === 'mapOpen') return void (await this.#openMap(name, fields))
     const open = this.#open.get(name) ?? (await this.#openMap(name))
     const { map, watches } = open
     const { key: pattern = '*' } = fields as { readonly key?: string }
-    if (verb !== 'mapGet' && verb !== 'mapWatch') return void (await changeMap(map, command))
+    if (type !== 'mapGet' && type !== 'mapWatch') return void (await changeMap(map, command))
     const stranded = strandedOf(await this.#unruledOf(open), pattern).map(entryToJson)
     const status = map.status()
     const { holders } = status
     const isCaughtUp = status.isCaughtUp && (holders.length > 0 || !this.#isMemory)
-    if (verb === 'mapWatch') {
+    if (type === 'mapWatch') {
       watches.get(pattern)?.()
       watches.set(pattern, this.#watch(map, pattern))
       return { stranded, holders, isCaughtUp }

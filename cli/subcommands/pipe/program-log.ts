@@ -6,7 +6,7 @@ import { formatLine, type JsonLine } from '../../../json/event-lines.ts'
 import { asBuffer } from '../../../json/json-reader.ts'
 import { uncoloured } from '../../../json/strip-ansi.ts'
 import { hideSecrets } from '../../../src/index.ts'
-import { Recent } from '../../shared/bounded-cache.ts'
+import { BoundedCache } from '../../shared/bounded-cache.ts'
 import { OWN_WARNINGS } from '../../shared/subcommand-runner.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { Output } from '../../terminal/output.ts'
@@ -21,7 +21,7 @@ const QUIET_FAILURES_MAX = 64
 
 export class ProgramLog {
   readonly #output: Output
-  readonly #quietUntil = new Recent<string, number>(QUIET_FAILURES_MAX)
+  readonly #quietUntil = new BoundedCache<string, number>(QUIET_FAILURES_MAX)
   /** A program that has read this line has also read those of all earlier failures. */
   #lastFailure: string | undefined
   #hasUnreadFailure = false

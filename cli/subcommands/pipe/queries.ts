@@ -53,18 +53,18 @@ export class Queries {
   /** Executes one of QUERY_COMMANDS. */
   run(command: Command): CommandReply | Promise<CommandReply> {
     const signal = this.#signal
-    const { verb } = command
-    const { complete = verb === 'synced', timeoutMs } = command.fields as QueryFields
+    const { type } = command
+    const { complete = type === 'synced', timeoutMs } = command.fields as QueryFields
     this.#hasWaited ||= complete
     if (!complete) {
       const reply = this.#snapshot(command)
       // The query comes first, because it may open the channel over which its items arrive.
-      const isDoubtful = !this.#askedAt.has(verb) && this.#lyre.isSearching()
-      this.#askedAt.set(verb, isDoubtful ? this.#lyre.clock.now() : undefined)
+      const isDoubtful = !this.#askedAt.has(type) && this.#lyre.isSearching()
+      this.#askedAt.set(type, isDoubtful ? this.#lyre.clock.now() : undefined)
       return reply
     }
     return this.#find(command, { timeoutMs, signal }).then(
-      (fields) => ({ reply: verb, ...fields }),
+      (fields) => ({ reply: type, ...fields }),
       (error: unknown) => {
         if (signal.aborted) return 'stop'
         throw error
@@ -77,29 +77,29 @@ export class Queries {
    */
   warnOfSnapshots(): void {
     if (this.#hasWaited) return
-    for (const [verb, at] of this.#askedAt) {
+    for (const [type, at] of this.#askedAt) {
       if (at === undefined || this.#lyre.clock.now() - at > POLL_MS) continue
-      const text = `the reply to "${verb}" has only the nodes that had answered by then: add "complete":true to wait for all`
+      const text = `the reply to "${type}" has only the nodes that had answered by then: add "complete":true to wait for all`
       this.#lyre.emit('warning', { type: 'warning', code: 'list-incomplete', text, causes: [] })
     }
   }
 
   #snapshot(command: Command): CommandReply | Promise<CommandReply> {
-    if (command.verb !== 'services') return runCommand(this.#lyre, command, this.#signal)
-    return { reply: command.verb, servers: servers(this.#lyre).map(serverToJson) }
+    if (command.type !== 'services') return runCommand(this.#lyre, command, this.#signal)
+    return { reply: command.type, servers: servers(this.#lyre).map(serverToJson) }
   }
 
-  async #find({ verb, fields }: Command, options: FindOptions): Promise<JsonLine> {
+  async #find({ type, fields }: Command, options: FindOptions): Promise<JsonLine> {
     const lyre = this.#lyre
-    if (verb === 'values') {
-      const found = await lyre.findValues((fields[verb] as string) || undefined, options)
+    if (type === 'values') {
+      const found = await lyre.findValues((fields[type] as string) || undefined, options)
       return { values: found.items.map(peerValueToJson), ...completenessOf(found) }
     }
-    if (verb === 'services') {
+    if (type === 'services') {
       const found = await findServers(lyre, options)
       return { servers: found.items.map(serverToJson), ...completenessOf(found) }
     }
     const synced = await lyre.synced({ ...options, group: (fields as QueryFields).group })
-    return { ...(verb === 'peers' && { peers: lyre.peers() }), ...completenessOf(synced) }
+    return { ...(type === 'peers' && { peers: lyre.peers() }), ...completenessOf(synced) }
   }
 }

@@ -112,28 +112,28 @@ export class PipeSession {
   }
 
   #run(command: Command): CommandReply | Promise<CommandReply> {
-    const { verb, fields } = command
-    if (Object.hasOwn(MAP_COMMANDS, verb)) return this.#maps.run(command)
-    if (verb === 'services') this.#unwatch ??= this.#watchServers()
-    if (Object.hasOwn(QUERY_COMMANDS, verb)) return this.#queries.run(command)
+    const { type, fields } = command
+    if (Object.hasOwn(MAP_COMMANDS, type)) return this.#maps.run(command)
+    if (type === 'services') this.#unwatch ??= this.#watchServers()
+    if (Object.hasOwn(QUERY_COMMANDS, type)) return this.#queries.run(command)
 
-    switch (verb) {
+    switch (type) {
       case 'set':
         return void setWithSchema(this.#lyre, fields)
       case 'call':
         return this.#outgoing.call(fields)
       case 'cancel':
-        return void this.#outgoing.cancel(fields[verb])
+        return void this.#outgoing.cancel(fields[type])
       case 'serve':
         return void this.#incoming.serve(fields)
       case 'withdraw':
-        return void this.#incoming.withdraw(fields[verb] as string)
+        return void this.#incoming.withdraw(fields[type] as string)
       case 'answer':
         return this.#incoming.answer(fields)
       case 'report':
         return void report(this.#lyre, fields)
       case 'problems':
-        return { reply: verb, problems: this.#lyre.problems() }
+        return { reply: type, problems: this.#lyre.problems() }
       default:
         return runCommand(this.#lyre, command, this.#signal)
     }

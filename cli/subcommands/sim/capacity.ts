@@ -10,7 +10,7 @@ import {
 } from '../../../sim/sweeps/capacity.ts'
 import type { Outcome } from '../../../sim/sweeps/outcome.ts'
 import { indent, WORDS } from '../../../sim/sweeps/result-formatting.ts'
-import { Lane } from '../../../sim/sweeps/seed-runner.ts'
+import { SeedRunner } from '../../../sim/sweeps/seed-runner.ts'
 import type { AnyProgress, ScenarioVerdict } from '../../../sim/sweeps/thread-messages.ts'
 import { WorkerPool } from '../../../sim/sweeps/worker-pool.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
@@ -84,8 +84,8 @@ export class CapacityRunner {
       signal: AbortSignal.any([signal, this.#unread.signal]),
     })
 
-    const lane = new Lane(pool)
-    const search = new CapacitySearch((count) => this.#measure(lane, count))
+    const seedRunner = new SeedRunner(pool)
+    const search = new CapacitySearch((count) => this.#measure(seedRunner, count))
     try {
       this.#printResult(await search.find(SHARES[0]), await search.find(SHARES[1]))
       return exitCodeOf('passed', [this.#output], signal)
@@ -104,7 +104,7 @@ export class CapacityRunner {
   }
 
   /** @returns the mean airtime. @throws NoMeasurement */
-  async #measure(lane: Lane, count: number): Promise<number> {
+  async #measure(seedRunner: SeedRunner, count: number): Promise<number> {
     const { seed = 1 } = this.#settings
     const capacity = { program: this.#program, count }
     const copies = this.#copies(count)
@@ -112,7 +112,7 @@ export class CapacityRunner {
       this.#progress.show(performance.now() - this.#beganAt, virtualMs / ofMs, [copies])
 
     const settings = { ...scenarioSettingsOf(this.#settings), seed, capacity }
-    const outcome = (await lane.play({ settings }, { progress })) as Outcome<ScenarioVerdict>
+    const outcome = (await seedRunner.play({ settings }, { progress })) as Outcome<ScenarioVerdict>
     if (outcome.type === 'interrupted') throw new NoMeasurement('interrupted', `with ${copies}`)
     if (outcome.type === 'died')
       throw new NoMeasurement('died', `with ${copies}: ${outcome.reason}`)

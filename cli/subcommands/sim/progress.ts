@@ -1,7 +1,7 @@
 // Shows how far `lyre sim` has come: as a bar on a terminal, and elsewhere as a line now and then, for the log of a CI job.
 
 import type { Writable } from 'node:stream'
-import { Bar } from '../../terminal/progress-line.ts'
+import { ProgressLine } from '../../terminal/progress-line.ts'
 
 /** The delay before the first progress line. Later lines come less often, so that an overnight run does not flood the log. */
 const LINE_GAP_MS = 30_000
@@ -10,12 +10,12 @@ const LINE_GAP_MS_MAX = 300_000
 
 /** The progress of one command. */
 export class SimProgress {
-  readonly #bar: Bar
+  readonly #bar: ProgressLine
   readonly #errors: Writable
   #lineAt = LINE_GAP_MS
 
   constructor(errors: Writable, { hasBar }: { readonly hasBar: boolean }) {
-    this.#bar = new Bar({ shown: hasBar })
+    this.#bar = new ProgressLine({ shown: hasBar })
     this.#errors = errors
   }
 

@@ -9,7 +9,7 @@ import { UsageError } from '../../../sim/index.ts'
 import { JunitFile } from '../../../sim/sweeps/junit-file.ts'
 import { type Ending, endingOf, type Failure, type Outcome } from '../../../sim/sweeps/outcome.ts'
 import { counted, figure, pageResultOf, WORDS } from '../../../sim/sweeps/result-formatting.ts'
-import { Lane, type Shrinking } from '../../../sim/sweeps/seed-runner.ts'
+import { SeedRunner, type Shrinking } from '../../../sim/sweeps/seed-runner.ts'
 import { sweep } from '../../../sim/sweeps/seed-sweep.ts'
 import type { AnyProgress } from '../../../sim/sweeps/thread-messages.ts'
 import { type Seeds, Totals } from '../../../sim/sweeps/totals.ts'
@@ -21,7 +21,7 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import { styled } from '../../terminal/control-characters.ts'
 import { Output } from '../../terminal/output.ts'
 import { isColoured } from '../../terminal/terminal.ts'
-import { Archive, hasLogs, ROTATION } from '../log/archive.ts'
+import { hasLogs, LogArchive, ROTATION } from '../log/archive.ts'
 import { CONTENT_BYTES, captureHead } from '../trace/capture.ts'
 import { SimProgress } from './progress.ts'
 import { buildForSimulation } from './project.ts'
@@ -63,7 +63,7 @@ export class SimRunner {
   readonly #io: ProcessIo
   readonly #trace: Output | undefined
   readonly #capture: Output | undefined
-  readonly #archive: Archive | undefined
+  readonly #archive: LogArchive | undefined
   readonly #junit: JunitFile | undefined
   readonly #files: WriteStream[] = []
   readonly #progress: SimProgress
@@ -114,7 +114,7 @@ export class SimRunner {
       const outcome = await this.#withPool(1, totals, async (pool) => {
         this.#printText(headline)
         await this.#openPage(headline)
-        return await this.#playAlone(new Lane(pool, this.#settings.until), seed)
+        return await this.#playAlone(new SeedRunner(pool, this.#settings.until), seed)
       })
       totals.add(seed, outcome)
       const { text, json } = this.#subject.reportAlone(seed, outcome, totals)
@@ -136,12 +136,12 @@ export class SimRunner {
     const { jobs = CORES, budget, twice } = this.#settings
     const subject = this.#subject
     const totals = new Totals(seeds)
-    const lanes = Math.min(jobs, totals.of)
+    const runnerCount = Math.min(jobs, totals.of)
 
-    await this.#withPool(lanes, totals, (pool) => {
+    await this.#withPool(runnerCount, totals, (pool) => {
       this.#printText(`seeds ${seeds.first}..${seeds.last}, ${subject.title}`)
       return sweep(pool, totals, {
-        lanes,
+        runnerCount,
         budgetMs: budget,
         shrinkRunsMax: this.#settings.shrink,
         twice,
@@ -202,9 +202,9 @@ export class SimRunner {
     }
   }
 
-  async #playAlone(lane: Lane, seed: number): Promise<Outcome> {
+  async #playAlone(seedRunner: SeedRunner, seed: number): Promise<Outcome> {
     const { twice = false } = this.#settings
-    let outcome = await lane.play(this.#subject.jobOf(seed), this.#audience(), { twice })
+    let outcome = await seedRunner.play(this.#subject.jobOf(seed), this.#audience(), { twice })
     this.#page?.end(pageResultOf(outcome))
     if (outcome.type !== 'ended') return outcome
     if (endingOf(outcome) === 'failed' && !this.#subject.isReplay) {
@@ -212,13 +212,13 @@ export class SimRunner {
         this.#progress.show(this.#wallMs, 1, [
           `failed; ${counted(faults, 'fault')} left after ${counted(runs, 'run')}`,
         ])
-      outcome = await lane.examine(outcome, {
+      outcome = await seedRunner.examine(outcome, {
         runsMax: this.#settings.shrink,
         began: (failure) => this.#announce(seed, failure),
         progress,
       })
     }
-    return await lane.explain(outcome)
+    return await seedRunner.explain(outcome)
   }
 
   /** Names a failure at once, because its report has to wait for many more runs. */
@@ -318,7 +318,7 @@ function openTrace(file: string): WriteStream {
   }
 }
 
-function openArchive(folder: string, errors: Writable): Archive {
+function openArchive(folder: string, errors: Writable): LogArchive {
   const printError = (what: string) => errors.write(`lyre: ${hideSecrets(what)}\n`)
   if (hasLogs(folder)) {
     throw new UsageError(
@@ -326,7 +326,7 @@ function openArchive(folder: string, errors: Writable): Archive {
     )
   }
   try {
-    return new Archive(folder, ROTATION, {
+    return new LogArchive(folder, ROTATION, {
       failed: ({ message }) => printError(`the log cannot be saved to ${folder}: ${message}`),
       recovered: (count) => printError(`saving to ${folder} works again; ${count} lines were lost`),
     })

@@ -1,7 +1,7 @@
 // Matches the sent and received records of a capture, to find out whether and when each message arrived. It keeps only one number per line,
 // in a typed array outside the heap, so that long captures fit.
 
-import { Recent } from '../../shared/bounded-cache.ts'
+import { BoundedCache } from '../../shared/bounded-cache.ts'
 import type { Captured } from './capture.ts'
 import type { Delivery } from './diagram.ts'
 
@@ -12,13 +12,13 @@ const ALIKE_MAX = 16
 
 /** Works in two passes over a capture: learn() for all lines, then of() for each. A line has the same index in both. */
 export class DeliveryTracker {
-  readonly #nodes = new Recent<string, true>(OPEN_MAX)
+  readonly #nodes = new BoundedCache<string, true>(OPEN_MAX)
   /** Sent messages that have not arrived, oldest first. */
-  readonly #underway = new Recent<string, { index: number; time: number }[]>(OPEN_MAX)
+  readonly #underway = new BoundedCache<string, { index: number; time: number }[]>(OPEN_MAX)
   /** The line index of the last message sent, by connection and sequence number. */
-  readonly #sent = new Recent<string, number>(OPEN_MAX)
+  readonly #sent = new BoundedCache<string, number>(OPEN_MAX)
   /** The index of the last confirmed message of each connection. */
-  readonly #confirmed = new Recent<string, number>(OPEN_MAX)
+  readonly #confirmed = new BoundedCache<string, number>(OPEN_MAX)
   /** How long each message took, at the indexes of both of its lines. NaN for all other lines. */
   #tookMs = new Float64Array(0)
 

@@ -1,7 +1,7 @@
 // Draws ZRE messages as a sequence diagram of text, with a column for each node and an arrow in a line for each message. Messages of
 // nodes for which there is no column are described in words.
 
-import { Recent } from '../../shared/bounded-cache.ts'
+import { BoundedCache } from '../../shared/bounded-cache.ts'
 import { matchesPeer } from '../../shared/peer-flags.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { fill } from '../../terminal/table.ts'
@@ -26,7 +26,7 @@ export interface Choice {
 
 /** The names of nodes, from their messages. */
 export class Participants {
-  readonly #names = new Recent<string, string>(NAMES_MAX)
+  readonly #names = new BoundedCache<string, string>(NAMES_MAX)
 
   /** Learns names. Call it for all messages, also for those that are not shown. */
   learn(line: Captured): void {

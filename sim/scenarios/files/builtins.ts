@@ -143,7 +143,10 @@ function createPath(): object {
 }
 
 /** Each simulated machine is the same idle computer with Linux. */
-function systemOf({ host, realm }: Machine, { env, platform, arch }: NodeJS.Process): object {
+function systemOf(
+  { host, executionContext }: Machine,
+  { env, platform, arch }: NodeJS.Process,
+): object {
   const times = { user: 0, nice: 0, sys: 0, idle: 0, irq: 0 }
   const homedir = () => readVariable(env, 'HOME') ?? '/home'
 
@@ -166,7 +169,9 @@ function systemOf({ host, realm }: Machine, { env, platform, arch }: NodeJS.Proc
     networkInterfaces: () =>
       Object.fromEntries(
         host.interfaces().map(({ name, address, netmask, loopback: internal }) => {
-          const mac = internal ? '00:00:00:00:00:00' : macOf(`${name} of ${realm.hostname}`)
+          const mac = internal
+            ? '00:00:00:00:00:00'
+            : macOf(`${name} of ${executionContext.hostname}`)
           return [name, [{ address, netmask, family: 'IPv4', mac, internal, cidr: null }]]
         }),
       ),

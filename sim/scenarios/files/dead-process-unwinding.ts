@@ -2,14 +2,14 @@
 // and would keep the thread busy for ever.
 
 import type { SourceMap, SourceMapping } from 'node:module'
-import { currentRealm, type Realm } from '../execution-context.ts'
+import { currentExecutionContext, type ExecutionContext } from '../execution-context.ts'
 
 /** esbuild prints the head of each catch block on a line of its own. */
 const CATCH = /^\s*\} catch\b.*\{$/
 /** A dead process that has been thrown more errors than this is in a retry loop. Ordinary `finally` blocks cause fewer. */
 const THROWS_MAX = 100
 
-const throwCounts = new WeakMap<Realm, number>()
+const throwCounts = new WeakMap<ExecutionContext, number>()
 let isCatchReplaced = false
 
 /**
@@ -29,18 +29,19 @@ export function guardCatchBlocks(code: string, map: SourceMap, statement: string
 }
 
 /** Creates the error that unwinds a dead process. After THROWS_MAX errors, its promise catch() handlers are disabled to end the loop. */
-export function unwindingError(realm: Realm): Error {
-  const count = (throwCounts.get(realm) ?? 0) + 1
-  throwCounts.set(realm, count)
+export function unwindingError(executionContext: ExecutionContext): Error {
+  const count = (throwCounts.get(executionContext) ?? 0) + 1
+  throwCounts.set(executionContext, count)
   if (count > THROWS_MAX && !isCatchReplaced) replaceCatch()
-  return new Error(`the process of ${realm.name} has ended`)
+  return new Error(`the process of ${executionContext.name} has ended`)
 }
 
 function replaceCatch(): void {
   isCatchReplaced = true
   const real = Promise.prototype.catch
   Promise.prototype.catch = function (this: Promise<never>, handler) {
-    const isLooping = (throwCounts.get(currentRealm() as Realm) ?? 0) > THROWS_MAX
+    const isLooping =
+      (throwCounts.get(currentExecutionContext() as ExecutionContext) ?? 0) > THROWS_MAX
     return Reflect.apply(real, this, [isLooping ? () => new Promise(() => {}) : handler])
   }
 }

@@ -1,8 +1,8 @@
 // The `globalThis` of a program file. What a program adds to it dies with its process.
 
-import { currentRealm, type Realm } from '../execution-context.ts'
+import { currentExecutionContext, type ExecutionContext } from '../execution-context.ts'
 
-const addedBy = new WeakMap<Realm, object>()
+const addedBy = new WeakMap<ExecutionContext, object>()
 /** For each simulated global object, the accessors of the bundle's variables that shadow globals. */
 const links = new WeakMap<object, object>()
 /** The globals of Node.js that a program can replace. Reading `localStorage` and the like prints a warning, so they are left out. */
@@ -26,8 +26,8 @@ export function linkGlobals(global: object, accessors: object): void {
 }
 
 /** @param own its initial properties. Reads of all others fall back to the real global object. */
-export function createGlobalObject(realm: Realm, own: object): object {
-  addedBy.set(realm, own)
+export function createGlobalObject(executionContext: ExecutionContext, own: object): object {
+  addedBy.set(executionContext, own)
   const linkOf = (key: string | symbol) => {
     const accessors = links.get(global)
     return accessors !== undefined && Object.hasOwn(accessors, key) ? accessors : undefined
@@ -54,7 +54,7 @@ const shared = new Set<string | symbol>()
 export function share(key: string): void {
   if (key in globalThis) return
   const ofScenario = {}
-  const owner = () => addedBy.get(currentRealm() as Realm) ?? ofScenario
+  const owner = () => addedBy.get(currentExecutionContext() as ExecutionContext) ?? ofScenario
   shared.add(key)
   Object.defineProperty(globalThis, key, {
     configurable: true,

@@ -2,7 +2,7 @@
 // directions when it ends: its `catch` blocks cannot call the mocks, and the mocks cannot call its callbacks.
 
 import { types } from 'node:util'
-import { currentRealm } from '../execution-context.ts'
+import { currentExecutionContext } from '../execution-context.ts'
 import { MockRecorder } from './mock-recorder.ts'
 import type { Machine } from './process-interface.ts'
 
@@ -22,7 +22,7 @@ export class Membrane {
 
   constructor(machine: Machine) {
     this.#machine = machine
-    this.#recorder = new MockRecorder(machine.realm)
+    this.#recorder = new MockRecorder(machine.executionContext)
   }
 
   /** Wraps the exports of a replaced module. @param name its key in the option `modules`. */
@@ -66,7 +66,11 @@ export class Membrane {
         const given = args.map((arg) => this.#inward(arg))
         result = this.#outward(Reflect.apply(callback as AnyFunction, own, given))
       }
-      if (currentRealm() === machine.realm && !machine.realm.isOver) call()
+      if (
+        currentExecutionContext() === machine.executionContext &&
+        !machine.executionContext.isOver
+      )
+        call()
       else machine.run(call)
       return result
     }

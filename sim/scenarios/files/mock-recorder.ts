@@ -2,7 +2,7 @@
 // the program has reached them.
 
 import { snapshotArguments, snapshotProperty } from '../actions/descriptions.ts'
-import type { Realm } from '../execution-context.ts'
+import type { ExecutionContext } from '../execution-context.ts'
 
 type AnyFunction = (...args: unknown[]) => unknown
 
@@ -11,15 +11,15 @@ const FORWARDERS = [Function.prototype.call, Function.prototype.apply, Function.
 
 /** The membrane tells it what the program does. It gets the mocks themselves, not their proxies. */
 export class MockRecorder {
-  readonly #realm: Realm
+  readonly #executionContext: ExecutionContext
   /** The property through which the program last read each object or function. */
   readonly #places = new WeakMap<object, { readonly owner: object; readonly key: string }>()
   readonly #modules = new WeakMap<object, string>()
   readonly #unreported = new WeakSet<object>(FORWARDERS)
   readonly #links = new WeakSet<object>()
 
-  constructor(realm: Realm) {
-    this.#realm = realm
+  constructor(executionContext: ExecutionContext) {
+    this.#executionContext = executionContext
   }
 
   /** @param name the key in the option `modules`. */
@@ -51,13 +51,19 @@ export class MockRecorder {
   }
 
   setting(trap: unknown, owner: object, key: string | symbol, value: unknown): void {
-    const realm = this.#realm
+    const executionContext = this.#executionContext
     const id = `${this.#prefixOf(owner)}${String(key)}`
     const prepare = (): (() => string) => {
-      const describe = snapshotProperty(String(key), value, realm.variables)
+      const describe = snapshotProperty(String(key), value, executionContext.variables)
       return () => `${id} = ${describe()}`
     }
-    realm.handlers.act(realm, { kind: 'call', method: trap, id, first: value, prepare })
+    executionContext.handlers.act(executionContext, {
+      kind: 'call',
+      method: trap,
+      id,
+      first: value,
+      prepare,
+    })
   }
 
   /** An instance of a program's subclass has no proxy, so its prototype chain reports the calls. */
@@ -94,13 +100,19 @@ export class MockRecorder {
   }
 
   #report(method: unknown, id: string, args: readonly unknown[]): void {
-    const realm = this.#realm
+    const executionContext = this.#executionContext
     const prepare = (): (() => string) => {
-      const describe = snapshotArguments(args, realm.variables)
+      const describe = snapshotArguments(args, executionContext.variables)
       return () => `${id}(${describe()})`
     }
-    if (!realm.isOver)
-      realm.handlers.act(realm, { kind: 'call', method, id, first: args[0], prepare })
+    if (!executionContext.isOver)
+      executionContext.handlers.act(executionContext, {
+        kind: 'call',
+        method,
+        id,
+        first: args[0],
+        prepare,
+      })
   }
 }
 

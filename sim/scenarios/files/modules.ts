@@ -61,13 +61,16 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
 
     const { stdout, stderr } = process
     this.process = process
-    machine.realm.variables = process.env
+    machine.executionContext.variables = process.env
     this.#console = Object.assign(new Console({ stdout, stderr, colorMode: false }), { Console })
 
     const fetch = (...args: FetchArguments): Promise<Response> => {
-      const { realm } = machine
+      const { executionContext } = machine
       machine.checkAlive()
-      return realm.handlers.fetch(realm, fetch, args) ?? machine.refuse(...lacksServer(args))
+      return (
+        executionContext.handlers.fetch(executionContext, fetch, args) ??
+        machine.refuse(...lacksServer(args))
+      )
     }
 
     const own = {
@@ -78,7 +81,7 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
       EventSource: refusing(machine, 'EventSource'),
       BroadcastChannel: refusing(machine, 'BroadcastChannel'),
     }
-    const global = createGlobalObject(machine.realm, own)
+    const global = createGlobalObject(machine.executionContext, own)
     Object.assign(own, { global, globalThis: global })
     this.globals = { ...own, global, globalThis: global, require: this.#requireFrom(sources.main) }
   }
@@ -139,7 +142,7 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
 
   #resolve(name: string, folder: string): string {
     if (isBuiltin(name)) return name
-    const found = findModule(this.#machine.realm, name, folder)
+    const found = findModule(this.#machine.executionContext, name, folder)
     if (found !== undefined) return found
     if (this.#keyOf(name) !== undefined) return name
     const path = posix.resolve(folder, name)

@@ -1,6 +1,6 @@
 // The global `navigator` of a program file. It describes the same machine as node:os.
 
-import { currentRealm, type Realm } from '../execution-context.ts'
+import { currentExecutionContext, type ExecutionContext } from '../execution-context.ts'
 import { type Machine, REPLACE } from './process-interface.ts'
 
 const MEMBERS: Readonly<Record<string, (machine: Machine) => unknown>> = {
@@ -15,12 +15,12 @@ const MEMBERS: Readonly<Record<string, (machine: Machine) => unknown>> = {
   },
 }
 
-const machines = new WeakMap<Realm, Machine>()
+const machines = new WeakMap<ExecutionContext, Machine>()
 let isInstalled = false
 
 /** Makes `navigator` describe this machine while its code runs. Node.js 20 has no `navigator`. */
 export function simulateNavigator(machine: Machine): void {
-  machines.set(machine.realm, machine)
+  machines.set(machine.executionContext, machine)
   if (isInstalled) return
   isInstalled = true
   const prototype: object = Reflect.get(globalThis, 'Navigator')?.prototype ?? {}
@@ -29,7 +29,7 @@ export function simulateNavigator(machine: Machine): void {
     if (real === undefined) continue
     Object.defineProperty(prototype, key, {
       get() {
-        const asking = machines.get(currentRealm() as Realm)
+        const asking = machines.get(currentExecutionContext() as ExecutionContext)
         return asking === undefined ? real.call(this) : read(asking)
       },
     })

@@ -4,12 +4,12 @@ import type { Host } from '../../../src/host/host.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
 import type { NetworkKey } from '../../../src/node/security/network-key.ts'
-import type { Realm } from '../execution-context.ts'
+import type { ExecutionContext } from '../execution-context.ts'
 import { calledPackage } from '../stack-traces.ts'
 
 /** One process of a program file, as its modules see it. */
 export interface Machine {
-  readonly realm: Realm
+  readonly executionContext: ExecutionContext
   readonly host: Host
   /** Fails the run because the process does something that cannot be simulated. @param what such as `uses fetch()`. */
   refuse(what: string, advice: string): never

@@ -44,7 +44,7 @@ export interface Launch {
 
 /** Creates the `process` object. @param more additional members, which depend on other modules of the simulated process. */
 export function createProcess(machine: Machine, launch: Launch, more: object): NodeJS.Process {
-  const { pid } = machine.realm
+  const { pid } = machine.executionContext
   const { version, versions, release, features, config, nextTick, hrtime, uptime } = process
   const execPath = '/usr/bin/node'
   let exitCode: unknown

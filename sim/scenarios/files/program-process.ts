@@ -10,7 +10,7 @@ import { copyNodeOptions } from '../../../src/node/settings.ts'
 import { NodeCreator } from '../../node-creator.ts'
 import type { KeptIdentity } from '../../runs/fault-target.ts'
 import type { SimulatedNodeRecord } from '../../world/simulated-node.ts'
-import { outside, Realm, type RealmHandlers } from '../execution-context.ts'
+import { ExecutionContext, type ExecutionHandlers, outside } from '../execution-context.ts'
 import type { SharedByCopies } from '../program-instance.ts'
 import { userSite } from '../stack-traces.ts'
 import { viewOf } from '../state-proxy.ts'
@@ -60,7 +60,7 @@ export interface ProcessSettings {
 
 /** One process. */
 export class ProgramProcess implements Machine {
-  readonly realm: Realm
+  readonly executionContext: ExecutionContext
   readonly host: Host
   readonly anchor: Lyre
   readonly nodes: Lyre[] = []
@@ -94,13 +94,16 @@ export class ProgramProcess implements Machine {
     this.#record = simulation.node(anchor) as SimulatedNodeRecord
     this.anchor = anchor
     this.host = anchor.host
-    this.realm = new Realm({ name, clock: anchor.clock, random, lyre: anchor }, this.#handlers())
-    this.realm.hostname = settings.machine
-    this.realm.hasTicksFirst = true
+    this.executionContext = new ExecutionContext(
+      { name, clock: anchor.clock, random, lyre: anchor },
+      this.#handlers(),
+    )
+    this.executionContext.hostname = settings.machine
+    this.executionContext.hasTicksFirst = true
     simulateNavigator(this)
     this.context = { name, index, restarts, calm, signal: this.#aborter.signal }
     const { process } = this.#record
-    process.application = this.realm
+    process.application = this.executionContext
     this.files = new ProcessFiles(this, process, settings.projectFiles, shared.blocked)
   }
 
@@ -120,7 +123,7 @@ export class ProgramProcess implements Machine {
 
   /** Runs the file. It begins in a later step of the simulation, so that even its first disk calls can trigger a crash. */
   start(): void {
-    this.realm.clock.defer(() => {
+    this.executionContext.clock.defer(() => {
       this.#awaitLoad()
       const modules = this.#createModules()
       const loader = {
@@ -139,18 +142,18 @@ export class ProgramProcess implements Machine {
       const run = () =>
         void start(loader, modules.globals).then(
           () => this.#show(),
-          (error) => this.realm.fail(error),
+          (error) => this.executionContext.fail(error),
         )
       if (isCommonJs) run()
-      else this.realm.ticks.runAsPromise(run)
+      else this.executionContext.ticks.runAsPromise(run)
     })
   }
 
   /** Stops all further callbacks of the process, and aborts its signal. */
   end(): void {
     if (this.#openLine !== '') this.print('\n', true)
-    this.realm.isOver = true
-    this.realm.run(() => this.#aborter.abort())
+    this.executionContext.isOver = true
+    this.executionContext.run(() => this.#aborter.abort())
   }
 
   /** The uuid and port that the first node of the next process takes over. */
@@ -168,7 +171,7 @@ export class ProgramProcess implements Machine {
   }
 
   checkAlive(): void {
-    if (this.realm.isOver) throw unwindingError(this.realm)
+    if (this.executionContext.isOver) throw unwindingError(this.executionContext)
   }
 
   exit(readCode: () => number): never {
@@ -180,7 +183,7 @@ export class ProgramProcess implements Machine {
     const code = readCode()
     const error = this.#exitError(code)
     if (code === 0 || this.#restartsOn(code)) this.#die()
-    else this.realm.fail(error)
+    else this.executionContext.fail(error)
     throw error
   }
 
@@ -194,9 +197,9 @@ export class ProgramProcess implements Machine {
       const isAllowed = this.#restartsOn(code) && this.#plannedExit === error
       if (this.pendingExitError !== undefined && (isAllowed || this.#startError !== undefined)) {
         this.#die(this.#startError)
-      } else if (isAllowed) this.realm.clock.schedule(LOAD_MS, check)
+      } else if (isAllowed) this.executionContext.clock.schedule(LOAD_MS, check)
     }
-    this.realm.clock.schedule(LOAD_MS, check)
+    this.executionContext.clock.schedule(LOAD_MS, check)
   }
 
   signal(name: string): void {
@@ -208,7 +211,7 @@ export class ProgramProcess implements Machine {
       if (!isHandled && !HARMLESS.test(name)) this.#die()
     }
     if (name === 'SIGKILL') this.#die()
-    else this.realm.clock.defer(deliver)
+    else this.executionContext.clock.defer(deliver)
   }
 
   run(act: () => void): void {
@@ -216,8 +219,8 @@ export class ProgramProcess implements Machine {
   }
 
   print(text: string, isOutput: boolean): void {
-    if (this.realm.isOver) return
-    this.realm.handlers.print(this.realm, text)
+    if (this.executionContext.isOver) return
+    this.executionContext.handlers.print(this.executionContext, text)
     if (!isOutput) return
     const lines = `${this.#openLine}${text}`.split(/\r?\n/)
     this.#openLine = lines.pop() ?? ''
@@ -226,12 +229,12 @@ export class ProgramProcess implements Machine {
 
   createLyre(given: LyreOptions, complete = (options: LyreOptions) => options): Lyre {
     this.checkAlive()
-    const { admission } = this.#shared
+    const { deviceList } = this.#shared
     const { machine, node, kept } = this.#settings
     const { uuid, port } = this.#first === undefined ? kept : {}
 
     try {
-      const key = admission.keyOf(machine, node)
+      const key = deviceList.keyOf(machine, node)
       const options = {
         ...complete({ ...copyNodeOptions(given), ...copyNodeOptions(node), ...key }),
         ...key,
@@ -253,9 +256,9 @@ export class ProgramProcess implements Machine {
   }
 
   networkKey(): NetworkKey | string {
-    const { admission } = this.#shared
+    const { deviceList } = this.#shared
     const { machine, node } = this.#settings
-    return admission.keyOf(machine, node).networkKey ?? node.networkKey ?? admission.networkKey
+    return deviceList.keyOf(machine, node).networkKey ?? node.networkKey ?? deviceList.networkKey
   }
 
   #createModules(): Modules {
@@ -279,11 +282,11 @@ export class ProgramProcess implements Machine {
   /** Evaluates options of the program. An error in them is reported as a mistake in the scenario. */
   evaluateOptions<Result>(read: () => Result): Result {
     try {
-      return this.realm.run(read)
+      return this.executionContext.run(read)
     } catch (cause) {
-      const text = `the scenario is wrong for ${this.realm.name}: ${(cause as Error)?.message}`
+      const text = `the scenario is wrong for ${this.executionContext.name}: ${(cause as Error)?.message}`
       const error = new UsageError(text, { cause })
-      this.realm.handlers.refuse(error)
+      this.executionContext.handlers.refuse(error)
       throw error
     }
   }
@@ -320,7 +323,7 @@ export class ProgramProcess implements Machine {
 
   #noteStartError(error: unknown, isUndisturbed: boolean): void {
     this.#startError = error
-    if (isUndisturbed && !this.#hasStarted && !this.realm.isOver)
+    if (isUndisturbed && !this.#hasStarted && !this.executionContext.isOver)
       this.#settings.progress.failed(error)
   }
 
@@ -333,26 +336,26 @@ export class ProgramProcess implements Machine {
   }
 
   #show(): void {
-    const { realm, nodes } = this
+    const { executionContext, nodes } = this
     const { isCommonJs } = this.#settings.bundle
     const readExports = () => this.#readExports()
     this.state ??= {
       get lyre() {
-        return viewOf(nodes[0], realm)
+        return viewOf(nodes[0], executionContext)
       },
       get nodes() {
-        return nodes.map((node) => viewOf(node, realm))
+        return nodes.map((node) => viewOf(node, executionContext))
       },
       get exports() {
         const all = readExports() ?? {}
-        return viewOf(isCommonJs ? (Reflect.get(all, 'default') ?? {}) : all, realm)
+        return viewOf(isCommonJs ? (Reflect.get(all, 'default') ?? {}) : all, executionContext)
       },
     }
   }
 
   /** Waits LOAD_MS for the top level. Waits again after a pause or during disk I/O, so that checks do not see a half-loaded program. */
   #awaitLoad(): void {
-    const { clock } = this.realm
+    const { clock } = this.executionContext
     const lateAt = clock.now() + LOAD_MS + LATE_MS
     clock.schedule(LOAD_MS, () => {
       if (clock.now() > lateAt || this.files.isBusy) return this.#awaitLoad()
@@ -371,9 +374,9 @@ export class ProgramProcess implements Machine {
 
   #refusal(what: string, advice: string, site?: string): UsageError {
     const error = new UsageError(
-      `${this.realm.name} cannot be simulated: it ${what}${site === undefined ? '' : ` at ${site}`}. ${this.#advise(namingPackage(advice))}`,
+      `${this.executionContext.name} cannot be simulated: it ${what}${site === undefined ? '' : ` at ${site}`}. ${this.#advise(namingPackage(advice))}`,
     )
-    this.realm.handlers.refuse(error)
+    this.executionContext.handlers.refuse(error)
     return error
   }
 
@@ -387,29 +390,29 @@ export class ProgramProcess implements Machine {
   }
 
   #die(startError?: unknown): void {
-    if (!this.realm.isOver) outside(() => this.#settings.ended(startError))
+    if (!this.executionContext.isOver) outside(() => this.#settings.ended(startError))
   }
 
-  #handlers(): RealmHandlers {
+  #handlers(): ExecutionHandlers {
     const { handlers } = this.#shared
     return {
       ...handlers,
-      threw: (realm, error) => {
+      threw: (executionContext, error) => {
         if (isCausedBySignal(this.#modules?.process ?? this, error)) return
         const startError = this.#startError
         if (startError !== undefined && (error === startError || this.#isExiting))
           this.#die(startError)
         else if (Object(error).code === IMPORT_ERROR)
           this.#refusal(...COMPILED_IMPORT, userSite(error))
-        else handlers.threw(realm, error)
+        else handlers.threw(executionContext, error)
       },
-      note: (realm, text) => {
+      note: (executionContext, text) => {
         this.#hasTimer = true
-        handlers.note(realm, text)
+        handlers.note(executionContext, text)
       },
-      beginRealIo: (realm, what, canStop) => {
+      beginRealIo: (executionContext, what, canStop) => {
         if (canStop) this.refuse(`uses real ${what}`, REPLACE)
-        if (!realm.isOver) this.#refusal(`uses real ${what}`, REPLACE, userSite())
+        if (!executionContext.isOver) this.#refusal(`uses real ${what}`, REPLACE, userSite())
       },
       fetch: (...call) => {
         this.#hasTimer = true

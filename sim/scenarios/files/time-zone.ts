@@ -10,5 +10,5 @@ export function setTimeZone(machine: Machine, value: string): void {
   if (zone === undefined && value !== readVariable(process.env, 'TZ')) {
     machine.refuse(`sets TZ to ${value}`, 'Use the name of a zone, such as Europe/Berlin')
   }
-  machine.realm.zone = zone
+  machine.executionContext.zone = zone
 }

@@ -1,7 +1,7 @@
 // Follows the timers of all programs of a run, and groups them into jobs. It does not change the
 // run.
 
-import { type ClockReading, Job, type JobRealm } from './job.ts'
+import { type ClockReading, Job, type JobExecutionContext } from './job.ts'
 
 /** Shorter timers begin no job, because they are many, and each job costs a stack trace. */
 const DELAY_MS_MIN = 200
@@ -37,26 +37,26 @@ export class JobTracker {
   readonly jobs = new Set<Job>()
   /** How many timers programs have set. */
   timerCount = 0
-  readonly #processes = new WeakMap<JobRealm, ProcessJobs>()
+  readonly #processes = new WeakMap<JobExecutionContext, ProcessJobs>()
   #running: { readonly job: Job; readonly at: number } | undefined
 
   /** Sets a timer. */
-  set(realm: JobRealm, request: TimerRequest): { job?: Job; cancel(): void } {
+  set(executionContext: JobExecutionContext, request: TimerRequest): { job?: Job; cancel(): void } {
     this.timerCount++
     const { delayMs } = request
     const source = sourceOf(request.callback)
-    const job = request.job ?? this.#findJob(realm, source, delayMs)
+    const job = request.job ?? this.#findJob(executionContext, source, delayMs)
     if (job === undefined) return { cancel: request.start(request.fire) }
 
-    const { fired, cancelled } = this.#jobsOf(realm)
+    const { fired, cancelled } = this.#jobsOf(executionContext)
     let isOver = false
     const fire = (): void => {
       if (isOver) return
       isOver = true
       job.pending = undefined
       job.firedCount++
-      job.firedAt = realm.clock.wall()
-      this.#running = { job, at: realm.clock.now() }
+      job.firedAt = executionContext.clock.wall()
+      this.#running = { job, at: executionContext.clock.now() }
       const others = fired.get(source)?.filter((other) => other !== job) ?? []
       if (request.job === undefined) fired.set(source, [...others.slice(-FIRED_MAX), job])
       request.fire()
@@ -71,39 +71,47 @@ export class JobTracker {
       if (job.firedCount === 0) this.jobs.delete(job)
     }
 
-    const now = realm.clock.now()
+    const now = executionContext.clock.now()
     const last = cancelled.get(source)
     job.isDeadline = last?.delayMs === delayMs && (last.isDeadline || last.renewedAt < now)
     job.renewedAt = now
     job.delayMs = delayMs
-    job.pending = { delayMs, dueAt: realm.clock.wall() + delayMs, hold, fire }
+    job.pending = { delayMs, dueAt: executionContext.clock.wall() + delayMs, hold, fire }
     this.jobs.add(job)
     return { job, cancel }
   }
 
   /** Credits a reading of the clock to the job that has just fired. */
-  noteReading(realm: JobRealm, reading: ClockReading): void {
+  noteReading(executionContext: JobExecutionContext, reading: ClockReading): void {
     const running = this.#running
-    if (running?.job.realm !== realm || running.at !== realm.clock.now()) return
+    if (
+      running?.job.executionContext !== executionContext ||
+      running.at !== executionContext.clock.now()
+    )
+      return
     running.job.readings.add(reading)
   }
 
   /** Lets the timers of a copy with this delay fire now. @returns whether it had any. */
   fireEarly(name: string, delayMs: number): boolean {
     let hasFired = false
-    for (const { realm, pending, isDeadline } of this.jobs) {
-      if (realm.name !== name || realm.isOver || isDeadline) continue
+    for (const { executionContext, pending, isDeadline } of this.jobs) {
+      if (executionContext.name !== name || executionContext.isOver || isDeadline) continue
       if (pending?.delayMs !== delayMs) continue
       pending.hold()
-      realm.clock.defer(pending.fire)
+      executionContext.clock.defer(pending.fire)
       hasFired = true
     }
     return hasFired
   }
 
   /** A timeout continues the latest job with the same callback, and a sleep that with its lines. */
-  #findJob(realm: JobRealm, source: string, delayMs: number): Job | undefined {
-    const { fired, cancelled } = this.#jobsOf(realm)
+  #findJob(
+    executionContext: JobExecutionContext,
+    source: string,
+    delayMs: number,
+  ): Job | undefined {
+    const { fired, cancelled } = this.#jobsOf(executionContext)
     const idle = fired.get(source)?.filter(({ pending }) => pending === undefined) ?? []
     if (source !== SLEEP && idle.length > 0) return idle.at(-1)
     if (delayMs < DELAY_MS_MIN) return undefined
@@ -112,15 +120,15 @@ export class JobTracker {
     const last = cancelled.get(source)
     if (last?.delayMs === delayMs && last.pending === undefined) return last
 
-    const job = new Job(realm)
+    const job = new Job(executionContext)
     const isContinued = ({ sites }: Job): boolean =>
       job.sites.every((site, index) => site === sites[index])
     return idle.findLast(isContinued) ?? job
   }
 
-  #jobsOf(realm: JobRealm): ProcessJobs {
-    const jobs = this.#processes.get(realm) ?? { fired: new Map(), cancelled: new Map() }
-    this.#processes.set(realm, jobs)
+  #jobsOf(executionContext: JobExecutionContext): ProcessJobs {
+    const jobs = this.#processes.get(executionContext) ?? { fired: new Map(), cancelled: new Map() }
+    this.#processes.set(executionContext, jobs)
     return jobs
   }
 }

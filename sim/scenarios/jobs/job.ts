@@ -12,8 +12,8 @@ const SITES_MAX = 3
 /** What code has asked of the wall clock. `format`: a text, which may contain any field. */
 export type ClockReading = 'instant' | 'hour' | 'minute' | 'weekday' | 'date' | 'format'
 
-/** What jobs need of the realm of their process. */
-export interface JobRealm {
+/** What jobs need of the execution context of their process. */
+export interface JobExecutionContext {
   readonly name: string
   readonly clock: Pick<NodeClock, 'now' | 'wall' | 'defer'>
   readonly beganAt: number
@@ -34,7 +34,7 @@ export interface JobTimer {
 
 /** A chain of timers. */
 export class Job {
-  readonly realm: JobRealm
+  readonly executionContext: JobExecutionContext
   /** How long its process had run when it set the first timer. */
   readonly setAfterMs: number
   /** When that was, on the wall clock. */
@@ -57,13 +57,13 @@ export class Job {
   #isOfPackage: boolean | undefined
   #sites: readonly string[] | undefined
 
-  constructor(realm: JobRealm) {
+  constructor(executionContext: JobExecutionContext) {
     const restore = deepenStacks()
     this.#stack = captureSite()
     restore()
-    this.realm = realm
-    this.setAt = realm.clock.wall()
-    this.setAfterMs = realm.clock.now() - realm.beganAt
+    this.executionContext = executionContext
+    this.setAt = executionContext.clock.wall()
+    this.setAfterMs = executionContext.clock.now() - executionContext.beganAt
   }
 
   /** The user's lines that set the first timer, the innermost first. */

@@ -2,7 +2,7 @@
 
 import { captureSite } from '../../../src/base/call-site.ts'
 import { type ScheduleTimer, watchTimersWith } from '../../../src/base/timer-observer.ts'
-import { currentRealm } from '../execution-context.ts'
+import { currentExecutionContext } from '../execution-context.ts'
 import { beginsAtUser } from '../stack-traces.ts'
 import { Job } from './job.ts'
 
@@ -22,22 +22,29 @@ export function trackNodeTimers(): void {
 }
 
 function trackLoop(schedule: ScheduleTimer, delayMs: number): ScheduleTimer {
-  const realm = currentRealm()
-  if (realm === undefined) return schedule
+  const executionContext = currentExecutionContext()
+  if (executionContext === undefined) return schedule
 
-  const job = new Job(realm)
+  const job = new Job(executionContext)
   // The first round needs no timer.
   job.firedCount++
   return (ms, fire) => {
     const start = (tracked: () => void) => schedule(ms, tracked)
-    return realm.handlers.jobs.set(realm, { job, repeats: true, delayMs, start, fire }).cancel
+    return executionContext.handlers.jobs.set(executionContext, {
+      job,
+      repeats: true,
+      delayMs,
+      start,
+      fire,
+    }).cancel
   }
 }
 
 function trackClock(schedule: ScheduleTimer): ScheduleTimer {
   return function tracking(delayMs, callback) {
-    const realm = delayMs >= DELAY_MS_MIN && Number.isFinite(delayMs) ? currentRealm() : undefined
-    if (realm === undefined) return schedule(delayMs, callback)
+    const executionContext =
+      delayMs >= DELAY_MS_MIN && Number.isFinite(delayMs) ? currentExecutionContext() : undefined
+    if (executionContext === undefined) return schedule(delayMs, callback)
 
     const source = String(callback)
     const isOfUser = owners.get(source) ?? beginsAtUser(captureSite(tracking))
@@ -45,6 +52,11 @@ function trackClock(schedule: ScheduleTimer): ScheduleTimer {
     if (!isOfUser) return schedule(delayMs, callback)
 
     const start = (tracked: () => void) => schedule(delayMs, tracked)
-    return realm.handlers.jobs.set(realm, { delayMs, callback, start, fire: callback }).cancel
+    return executionContext.handlers.jobs.set(executionContext, {
+      delayMs,
+      callback,
+      start,
+      fire: callback,
+    }).cancel
   }
 }

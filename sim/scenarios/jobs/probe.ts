@@ -7,7 +7,7 @@ import { promiseHooks } from 'node:v8'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../runs/faults/value-ranges.ts'
 import type { Simulation } from '../../simulation.ts'
 import { turn } from '../../world/event-loop-turn.ts'
-import { currentRealm } from '../execution-context.ts'
+import { currentExecutionContext } from '../execution-context.ts'
 import { type Job, type JobTimer, jobKey } from './job.ts'
 import { isFixedDelay, type JobTimes, type Tick, timesOf } from './job-times.ts'
 import type { JobTracker } from './job-tracker.ts'
@@ -66,8 +66,9 @@ export async function probeJobs(run: ProbedRun): Promise<JobTimes[]> {
       const key = jobKey(program, job.sites)
       // Copies have the same jobs, but one line of one copy may start several.
       const timer = `${key} ${job.delayMs}`
-      if ((probedCopies.get(timer) ?? job.realm.name) !== job.realm.name) continue
-      probedCopies.set(timer, job.realm.name)
+      if ((probedCopies.get(timer) ?? job.executionContext.name) !== job.executionContext.name)
+        continue
+      probedCopies.set(timer, job.executionContext.name)
       found.push({ key, copies: run.namesOf(program), ...timesOf(job, await probe.follow(job)) })
     }
   } finally {
@@ -78,7 +79,7 @@ export async function probeJobs(run: ProbedRun): Promise<JobTimes[]> {
 
 /** A short timer that ignores the clock does the same in each run. */
 function mayBeScheduled(job: Job): boolean {
-  if (job.pending === undefined || job.realm.isOver || job.isDeadline) return false
+  if (job.pending === undefined || job.executionContext.isOver || job.isDeadline) return false
   return job.sites.length > 0 && (job.delayMs >= LONG_MS_MIN || job.readings.size > 0)
 }
 
@@ -93,7 +94,7 @@ class Probe {
     const count = (): void => void this.#recordCount++
     run.simulation.observe({ action: count, disk: count })
     this.#stopCounting = promiseHooks.onInit(() => {
-      if (currentRealm() !== undefined) this.#promiseCount++
+      if (currentExecutionContext() !== undefined) this.#promiseCount++
     }) as () => void
   }
 
@@ -104,8 +105,8 @@ class Probe {
   /** Fires the timers of a job until its times are known, and then sets the clock back. */
   async follow(job: Job): Promise<Tick[]> {
     const { simulation } = this.#run
-    const { isOfPackage, realm } = job
-    const fromAt = realm.clock.wall()
+    const { isOfPackage, executionContext } = job
+    const fromAt = executionContext.clock.wall()
     const lateAt = simulation.now + WAIT_MS_MAX
     const ticks: Tick[] = []
     let busyCount = 0
@@ -113,9 +114,9 @@ class Probe {
     let stepMs = MINUTE_MS
     let awaitedAt: number | undefined
 
-    while (job.pending !== undefined && !realm.isOver) {
+    while (job.pending !== undefined && !executionContext.isOver) {
       const timer = job.pending
-      const at = awaitedAt ?? nextTickAt(timer, realm.clock.wall(), stepMs)
+      const at = awaitedAt ?? nextTickAt(timer, executionContext.clock.wall(), stepMs)
       this.#setClock(job, at + LATE_MS)
       const stopWatching =
         isOfPackage && ticks.length < PACKAGE_TICKS_MAX ? watchDates() : undefined
@@ -151,7 +152,7 @@ class Probe {
     this.#promiseCount = 0
     this.#recordCount = 0
 
-    job.realm.enter(timer.fire)
+    job.executionContext.enter(timer.fire)
     if (this.#promiseCount > 0 || job.pending === undefined) await turn()
 
     const effects = run.effectCount() - effectsBefore + this.#recordCount
@@ -165,7 +166,7 @@ class Probe {
 
   #setClock(job: Job, at: number): void {
     const machine = this.#run.copyOf(job)?.machine ?? ''
-    this.#run.simulation.setWallClock(machine, at - job.realm.clock.wall())
+    this.#run.simulation.setWallClock(machine, at - job.executionContext.clock.wall())
   }
 }
 

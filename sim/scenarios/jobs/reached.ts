@@ -49,7 +49,7 @@ export function timerResults(jobs: Iterable<Job>, end: RunEnd): TimerResult[] {
   return [...results.values()]
 }
 
-function isWaiting({ pending, realm, isDeadline }: Job, { virtualMs }: RunEnd): boolean {
-  if (pending === undefined || realm.isOver || isDeadline) return false
+function isWaiting({ pending, executionContext, isDeadline }: Job, { virtualMs }: RunEnd): boolean {
+  if (pending === undefined || executionContext.isOver || isDeadline) return false
   return pending.delayMs >= Math.min(DELAY_MS_MIN, virtualMs / 2)
 }

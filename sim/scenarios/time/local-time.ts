@@ -1,6 +1,6 @@
-// Gives `Date` and `Intl` the time zone of the current realm. `TZ` cannot do that, because all threads of Node.js share it.
+// Gives `Date` and `Intl` the time zone of the current execution context. `TZ` cannot do that, because all threads of Node.js share it.
 
-import { currentRealm } from '../execution-context.ts'
+import { currentExecutionContext } from '../execution-context.ts'
 import type { ClockReading } from '../jobs/job.ts'
 import { REAL_ZONE, type TimeZone } from './zone.ts'
 
@@ -23,20 +23,20 @@ const READINGS = new Map<string, ClockReading>([
 
 /** The zone of the code that runs now. Undefined if that is the real one. */
 export function virtualZone(): TimeZone | undefined {
-  const zone = currentRealm()?.zone
+  const zone = currentExecutionContext()?.zone
   return zone === REAL_ZONE ? undefined : zone
 }
 
 /** Tells the run that the code which runs now depends on the date. */
 export function noteDate(): void {
-  const realm = currentRealm()
-  realm?.handlers.readDate(realm)
+  const executionContext = currentExecutionContext()
+  executionContext?.handlers.readDate(executionContext)
 }
 
 /** Tells the run what the job which runs now has read. */
 export function noteReading(reading: ClockReading): void {
-  const realm = currentRealm()
-  realm?.handlers.jobs.noteReading(realm, reading)
+  const executionContext = currentExecutionContext()
+  executionContext?.handlers.jobs.noteReading(executionContext, reading)
 }
 
 /** Converts a local time in the arguments of `new Date()` to a timestamp, using the virtual zone. */

@@ -38,7 +38,7 @@ export interface Airtime extends AirtimeShare {
 const SECOND_US = 1_000_000
 
 /** A sum of airtime, and its busiest second. */
-class Sum {
+class AirtimeSum {
   #totalUs = 0
   #second = 0
   #secondUs = 0
@@ -65,9 +65,9 @@ export class AirtimeMeter {
   busyUs = 0
   droppedPackets = 0
   readonly #sinceUs: number
-  readonly #all = new Sum()
-  readonly #byNode = new Map<string, Sum>()
-  readonly #byPurpose = new Map(PURPOSES.map((purpose) => [purpose, new Sum()]))
+  readonly #all = new AirtimeSum()
+  readonly #byNode = new Map<string, AirtimeSum>()
+  readonly #byPurpose = new Map(PURPOSES.map((purpose) => [purpose, new AirtimeSum()]))
 
   constructor(sinceUs: number) {
     this.#sinceUs = sinceUs
@@ -83,13 +83,13 @@ export class AirtimeMeter {
     this.#all.add(second, us)
     this.#byPurpose.get(purpose)?.add(second, us)
     if (node === undefined) return
-    if (!this.#byNode.has(node)) this.#byNode.set(node, new Sum())
+    if (!this.#byNode.has(node)) this.#byNode.set(node, new AirtimeSum())
     this.#byNode.get(node)?.add(second, us)
   }
 
   read(nowUs: number): Omit<Airtime, 'subnet'> {
     const spanUs = nowUs - this.#sinceUs
-    const sharesOf = (sums: ReadonlyMap<string, Sum>) =>
+    const sharesOf = (sums: ReadonlyMap<string, AirtimeSum>) =>
       Object.fromEntries([...sums].map(([name, sum]) => [name, sum.over(spanUs)]))
     return {
       ms: spanUs / 1_000,

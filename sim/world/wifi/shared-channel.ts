@@ -55,12 +55,12 @@ interface Sender {
 
 /** A machine at an access point. */
 export interface Station extends Sender {
-  readonly air: Air
+  readonly channel: SharedChannel
   readonly radio: Radio
 }
 
 /** An access point and its channel. The clock runs it when a frame begins and when it ends. */
-export class Air implements ClockEntry {
+export class SharedChannel implements ClockEntry {
   at = Number.POSITIVE_INFINITY
   queuedAt = Number.POSITIVE_INFINITY
   readonly settings: WifiSettings
@@ -98,14 +98,19 @@ export class Air implements ClockEntry {
   }
 
   stationOf(radio: Radio): Station {
-    const station = this.#stations.get(radio) ?? { air: this, radio, queue: [], isActive: false }
+    const station = this.#stations.get(radio) ?? {
+      channel: this,
+      radio,
+      queue: [],
+      isActive: false,
+    }
     this.#stations.set(radio, station)
     return station
   }
 
   /** Whether client isolation blocks packets from the stations of this access point to `to`. */
   isolates(to: Station | 'all' | undefined): boolean {
-    return this.settings.isolation && (to === 'all' || to?.air === this)
+    return this.settings.isolation && (to === 'all' || to?.channel === this)
   }
 
   /** Draws whether one station misses a broadcast packet. */
@@ -213,7 +218,7 @@ export class Air implements ClockEntry {
     for (const packet of packets) {
       const { to } = packet
       if (sender === this.#accessPoint || to === undefined || this.isolates(to)) packet.arrive()
-      else (to === 'all' ? this : to.air).#forward(packet, to)
+      else (to === 'all' ? this : to.channel).#forward(packet, to)
     }
     this.#turns.shift()
     sender.isActive = sender.queue.length > 0

@@ -1,7 +1,7 @@
 // Simulates one direction of a TCP connection over WiFi: packets, ACKs and a congestion window. Packets dropped by a full queue are
 // retransmitted. tcp-connections.ts applies the faults of links and machines afterwards.
 
-import { ResettableTimer, type VirtualClock } from '../clock.ts'
+import { ClockTimer, type VirtualClock } from '../clock.ts'
 import type { SimulatedNode } from '../history.ts'
 import { DATA_RETRY_TIMES, DIAL_RETRY_TIMES, WAIT_US_MAX } from '../retransmission.ts'
 import type { Chunk } from '../tcp-chunks.ts'
@@ -39,9 +39,9 @@ interface Segment {
 }
 
 /** One direction of a connection, with both its sender and receiver state. Each packet gets a new number, even a retransmission. */
-export class Flow {
+export class TcpFlow {
   /** The opposite direction. Our ACKs are piggybacked on its packets. */
-  #back: Flow | undefined
+  #back: TcpFlow | undefined
   readonly #owner: FlowOwner
   readonly #from: Station
   readonly #to: Station | undefined
@@ -62,13 +62,13 @@ export class Flow {
   /** The number of the last packet sent before the window shrank. Losing that packet or an earlier one does not shrink it again. */
   #recoveryNumber = 0
   #timeoutUs = DIAL_RETRY_TIMES.firstUs
-  readonly #timeout = new ResettableTimer(() => this.#handleTimeout())
+  readonly #timeout = new ClockTimer(() => this.#handleTimeout())
   /** The number and send time of the last packet received, and the last packet number for which an ACK was sent. */
   #arrivedNumber = 0
   #arrivedSentUs = 0
   #answeredNumber = 0
   #arrivedPurpose: Packet['purpose'] = 'messages'
-  readonly #ackDelay = new ResettableTimer(() => this.#acknowledge())
+  readonly #ackDelay = new ClockTimer(() => this.#acknowledge())
 
   /** @param to undefined if no machine has the address. */
   constructor(owner: FlowOwner, from: Station, to: Station | undefined) {
@@ -79,11 +79,11 @@ export class Flow {
 
   /** Whether client isolation keeps the two machines apart. */
   get isIsolated(): boolean {
-    return this.#from.air.isolates(this.#to)
+    return this.#from.channel.isolates(this.#to)
   }
 
   /** Joins the two directions of a connection. */
-  pair(back: Flow): void {
+  pair(back: TcpFlow): void {
     this.#back = back
     back.#back = this
   }
@@ -140,7 +140,7 @@ export class Flow {
     const number = ++this.#sentNumber
     const sentUs = this.#owner.clock.nowUs
     const ack = this.#back === undefined ? undefined : this.#back.#takeAck()
-    this.#from.air.send(this.#from, {
+    this.#from.channel.send(this.#from, {
       bytes: HEADER_BYTES + segment.bytes,
       to: this.#to,
       node: airtimeNameOf(this.#owner.node),
@@ -180,7 +180,7 @@ export class Flow {
       return
     }
     const [node, purpose] = [airtimeNameOf(this.#owner.node), this.#arrivedPurpose]
-    this.#to.air.send(this.#to, { bytes: HEADER_BYTES, to: this.#from, node, purpose, ...ack })
+    this.#to.channel.send(this.#to, { bytes: HEADER_BYTES, to: this.#from, node, purpose, ...ack })
   }
 
   /** Takes the receiver's pending ACK, if there is one. */

@@ -29,7 +29,7 @@ export function sendDatagram(
     node: airtimeNameOf(datagram.sender),
     purpose: isBeacon(datagram.bytes) ? 'beacons' : 'datagrams',
     arrive() {
-      if (--missingCount === 0) done(from.air.isolates(to) ? 'isolation' : undefined)
+      if (--missingCount === 0) done(from.channel.isolates(to) ? 'isolation' : undefined)
     },
     drop() {
       if (missingCount > 0) done('queue full')
@@ -37,6 +37,9 @@ export function sendDatagram(
     },
   }
   for (let left = datagram.bytes.length + UDP_HEADER_BYTES; left > 0; left -= FRAGMENT_BYTES) {
-    from.air.send(from, { ...fragment, bytes: IP_HEADER_BYTES + Math.min(left, FRAGMENT_BYTES) })
+    from.channel.send(from, {
+      ...fragment,
+      bytes: IP_HEADER_BYTES + Math.min(left, FRAGMENT_BYTES),
+    })
   }
 }

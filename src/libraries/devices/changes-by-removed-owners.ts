@@ -38,7 +38,7 @@ export type Named = Pick<Granted, 'id' | 'name'>
  * @param own the id of this machine. @throws UsageError if no owner matches, or several current ones do.
  */
 export function findLost(list: DeviceList, own: string, word: string): Named[] {
-  const { devices, revoked } = list.standing
+  const { devices, revoked } = list.effectiveRights
   const entries = [...list.entries.values()]
   const grantsOf = (id: string): Entry<Grant>[] =>
     entries.filter(
@@ -69,7 +69,7 @@ export function findLost(list: DeviceList, own: string, word: string): Named[] {
     .filter((one) => isCalled(one, word) && entries.some(({ signer }) => signer === one.id))
   if (removed.length > 0) return removed
 
-  const { name, isOwner } = findDevice(list.standing, word)
+  const { name, isOwner } = findDevice(list.effectiveRights, word)
   throw new UsageError(
     isOwner
       ? `${name} is this machine: remove it from another one`
@@ -99,12 +99,12 @@ export function undoingsOf(
     const sample = repeating.find(isAbout) as Grant | RoleRules
 
     if (sample.type === 'role') {
-      const { rules = [], heads = [] } = after.standing.roles.get(sample.name) ?? {}
+      const { rules = [], heads = [] } = after.effectiveRights.roles.get(sample.name) ?? {}
       const left = rules.filter((rule) => !added.has(textOf(rule)))
       return left.length === rules.length ? [] : [{ ...sample, rules: left, replaces: heads }]
     }
 
-    const granted = after.standing.devices.get(sample.device)
+    const granted = after.effectiveRights.devices.get(sample.device)
     if (granted === undefined || granted.isOwner) return []
     const { name, heads: replaces } = granted
     const isAdmitted = staying.some(
@@ -176,7 +176,7 @@ function describe(list: DeviceList, content: Statement): Omit<LostChange, 'id'> 
 
     case 'revoke': {
       const { device } = content
-      const name = list.standing.revoked.get(device) ?? content.name
+      const name = list.effectiveRights.revoked.get(device) ?? content.name
       const text = `revokes ${name} (${device.slice(0, SHORT_ID_DIGITS)})`
       if (!content.name.endsWith(REPLACED)) return { kind: 'revocation', name, device, text }
       return { kind: 'replacement', name, device, text: `${text}, because a new card replaces it` }

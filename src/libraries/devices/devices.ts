@@ -47,12 +47,12 @@ export class Devices {
   }
 
   list(): DeviceListing {
-    return listingOf(this.#node.gate.standing)
+    return listingOf(this.#node.gate.effectiveRights)
   }
 
   /** @param device its name, or at least eight digits of its id. @throws UsageError unless that is one listed device. */
   device(device: string): ListedDevice {
-    const { id } = findDevice(this.#node.gate.standing, device)
+    const { id } = findDevice(this.#node.gate.effectiveRights, device)
     return this.list().devices.find((one) => one.id === id) as ListedDevice
   }
 

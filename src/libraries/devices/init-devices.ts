@@ -69,7 +69,7 @@ export async function initDevicesAt(host: Host, options: InitOptions): Promise<F
   const network = toHex(recovery.publicKey)
   const device = new OwnDevice(host, path, pair, network)
   device.prepare(ciphers)
-  const { id, notary, list } = device
+  const { id, networkSignatures, list } = device
 
   const hasDefaults = checkType('defaultRules', options.defaultRules, 'boolean') ?? true
   const rules = (hasDefaults ? DEFAULT_RIGHTS : []).map((right) => ({ right, pattern: '*' }))
@@ -79,8 +79,8 @@ export async function initDevicesAt(host: Host, options: InitOptions): Promise<F
   ]
   const base: Statement = { type: 'base', generation: 1, isEnforced, owners: [id], kept: [] }
   const signed = [
-    signEntry(notary, recovery, base),
-    ...first.map((one) => signEntry(notary, pair, one)),
+    signEntry(networkSignatures, recovery, base),
+    ...first.map((one) => signEntry(networkSignatures, pair, one)),
   ]
 
   if (networkKey === undefined || needsDeviceKey(networkKey) !== isEnforced) {

@@ -8,7 +8,7 @@ import { UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
 import { fieldsOfJson } from '../../node/devices/device-key.ts'
 import { checkDeviceName, checkNodes, checkRoles } from '../../node/devices/list-editor.ts'
-import { Admitter, type OwnerKeys } from '../../node/pairing/admission-owner.ts'
+import { AdmissionOwner, type OwnerKeys } from '../../node/pairing/admission-owner.ts'
 import { placeOf } from '../../node/security/key-file.ts'
 
 /** The terms of an invitation: how many machines it admits, and the names and roles that they get. */
@@ -50,7 +50,7 @@ export async function createInvitationAt(
   refuseUnknownOptions('createInvitation()', options, known)
   const terms = checkTerms(options)
 
-  const { network } = await Admitter.open(host, options)
+  const { network } = await AdmissionOwner.open(host, options)
   const { folder, name } = placeOf(host.storage, path)
   if (folder.read(name) !== undefined) {
     throw new UsageError(

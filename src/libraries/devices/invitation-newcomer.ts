@@ -9,7 +9,10 @@ import { PairingError, TimeoutError, UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
 import { findDevicePath, readDeviceKey } from '../../node/devices/device-key.ts'
 import { OwnDevice } from '../../node/devices/own-device.ts'
-import { Conversation, type PairingSide } from '../../node/pairing/admission-conversation.ts'
+import {
+  AdmissionConversation,
+  type PairingSide,
+} from '../../node/pairing/admission-conversation.ts'
 import { type Joining, joinAsDevice } from '../../node/pairing/admission-newcomer.ts'
 import type { Admitted } from '../../node/pairing/admission-owner.ts'
 import {
@@ -95,7 +98,7 @@ function presentDevice(
   }
 
   const device = new OwnDevice(host, path, key, key.network)
-  const granted = device.list.standing.devices.get(device.id)
+  const granted = device.list.effectiveRights.devices.get(device.id)
   if (granted?.isOwner && invitation !== undefined) {
     throw new UsageError(
       'this machine is an owner: to admit the invited machines, leave out --join',
@@ -118,7 +121,7 @@ async function join(
   const node = await createPairingNode(place, options, { awaitInterface: true })
   const scope = Scope.overRestarts(node.lyre, signal)
 
-  const conversations = new Map<Uuid, Conversation>()
+  const conversations = new Map<Uuid, AdmissionConversation>()
   let failure = 'no owner has opened the invitation: run lyre pair --invitation there'
   try {
     return await new Promise<Admitted>((resolve, reject) => {
@@ -132,7 +135,7 @@ async function join(
         conversations.get(uuid)?.close()
         // Defer, so that the new conversation does not receive this same message.
         scope.defer(() => {
-          const conversation = new Conversation(node, uuid, 'newcomer')
+          const conversation = new AdmissionConversation(node, uuid, 'newcomer')
           conversations.set(uuid, conversation)
           const steps = async (): Promise<Admitted> => {
             await prove(node, conversation, { code: invitation.code, member: uuid, invited })
@@ -181,7 +184,7 @@ function joiningOf(host: Host, invitation: Invitation, options: AcceptOptions): 
 /** @throws PairingError unless the member knows the code. */
 async function prove(
   { ciphers, lyre }: PairingSide,
-  conversation: Conversation,
+  conversation: AdmissionConversation,
   inputs: { readonly code: string; readonly member: Uuid; readonly invited: Uint8Array },
 ): Promise<void> {
   const offered = ciphers.random(RANDOM_BYTES)

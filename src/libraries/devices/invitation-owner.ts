@@ -8,8 +8,15 @@ import { checkInteger, checkSignal, checkType } from '../../base/argument-checks
 import { refuseUnknownOptions } from '../../base/unknown-options.ts'
 import { PairingError, TimeoutError, UsageError } from '../../errors.ts'
 import { type Description, deviceNameFrom } from '../../node/devices/list-editor.ts'
-import { Conversation, type PairingSide } from '../../node/pairing/admission-conversation.ts'
-import { type Admitted, Admitter, type OwnerKeys } from '../../node/pairing/admission-owner.ts'
+import {
+  AdmissionConversation,
+  type PairingSide,
+} from '../../node/pairing/admission-conversation.ts'
+import {
+  AdmissionOwner,
+  type Admitted,
+  type OwnerKeys,
+} from '../../node/pairing/admission-owner.ts'
 import {
   createPairingNode,
   NETWORK_OPTIONS,
@@ -63,21 +70,21 @@ export async function admitInvitedAt(
   const invitation = readInvitation(place.host, path)
   if (invitation === undefined)
     throw new UsageError(`there is no file ${path}: make it with lyre devices invite`)
-  const admitter = await Admitter.open(place.host, options)
-  if (admitter.network !== invitation.network)
+  const admissionOwner = await AdmissionOwner.open(place.host, options)
+  if (admissionOwner.network !== invitation.network)
     throw new UsageError(`${path} is an invitation of another network`)
 
   const node = await createPairingNode(place, options)
   const scope = Scope.overRestarts(node.lyre, signal)
-  const reception = new Reception(
-    { ...node, admitter, invitation, id: idOfInvitation(place.host, invitation) },
+  const invitationOwner = new InvitationOwner(
+    { ...node, admissionOwner, invitation, id: idOfInvitation(place.host, invitation) },
     scope,
     options,
   )
 
   try {
     await node.lyre.start({ signal })
-    options.onProgress?.(reception.places)
+    options.onProgress?.(invitationOwner.places)
     scope.after(forMs, () => scope.close())
     await new Promise<void>((resolve) => scope.own(resolve))
   } finally {
@@ -86,17 +93,17 @@ export async function admitInvitedAt(
   }
 
   signal?.throwIfAborted()
-  return reception.places
+  return invitationOwner.places
 }
 
 interface Setting extends PairingSide {
-  readonly admitter: Admitter
+  readonly admissionOwner: AdmissionOwner
   readonly invitation: Invitation
   readonly id: string
 }
 
 /** Talks with all machines that enter, until the scope closes. */
-class Reception {
+class InvitationOwner {
   readonly #setting: Setting
   readonly #scope: Scope
   readonly #handlers: Pick<AdmitOptions, 'onProgress' | 'onFailure'>
@@ -115,15 +122,15 @@ class Reception {
   }
 
   get places(): Places {
-    const { admitter, invitation, id } = this.#setting
-    const { invited, devices } = admitter.editor.standing
+    const { admissionOwner, invitation, id } = this.#setting
+    const { invited, devices } = admissionOwner.editor.effectiveRights
     const unconfirmed = [...this.#unconfirmed].flatMap((device) => devices.get(device)?.name ?? [])
     return { count: invitation.count, takenCount: invited.get(id) ?? 0, unconfirmed }
   }
 
   async #serve(newcomer: Uuid): Promise<void> {
-    const { admitter, lyre } = this.#setting
-    const conversation = new Conversation(this.#setting, newcomer, 'owner')
+    const { admissionOwner, lyre } = this.#setting
+    const conversation = new AdmissionConversation(this.#setting, newcomer, 'owner')
 
     let isProved = false
     try {
@@ -132,7 +139,7 @@ class Reception {
         if (!isProved) return undefined
         const describe = (listed: Granted | undefined, requestedName: string): Description =>
           listed ?? this.#describe(requestedName)
-        return admitter.admit(conversation, describe, (id) => this.#unconfirmed.add(id))
+        return admissionOwner.admit(conversation, describe, (id) => this.#unconfirmed.add(id))
       })
       if (device === undefined) return
 
@@ -150,7 +157,7 @@ class Reception {
   }
 
   /** @returns whether the newcomer knows the code. */
-  async #prove(conversation: Conversation, newcomer: Uuid): Promise<boolean> {
+  async #prove(conversation: AdmissionConversation, newcomer: Uuid): Promise<boolean> {
     const { ciphers, lyre, invitation } = this.#setting
     const invited = ciphers.random(RANDOM_BYTES)
     conversation.sendPairing('invitation', invited)
@@ -180,7 +187,7 @@ class Reception {
   }
 
   #describe(requestedName: string): Description {
-    const { admitter, invitation, id } = this.#setting
+    const { admissionOwner, invitation, id } = this.#setting
     const { count, as: first = deviceNameFrom(requestedName), roles = [], nodes = [] } = invitation
     if (this.places.takenCount >= count) {
       throw new UsageError(
@@ -188,7 +195,7 @@ class Reception {
       )
     }
     let name = first
-    for (let number = 2; admitter.editor.isUsed(name); number++)
+    for (let number = 2; admissionOwner.editor.isUsed(name); number++)
       name = `${deviceNameFrom(first)}-${number}`
     return { name, roles, nodes, invitation: id }
   }

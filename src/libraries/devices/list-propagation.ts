@@ -96,7 +96,7 @@ function spreadOf(lyre: Lyre, { gate, spreader }: DeviceNode, expected: readonly
       states.set(device.id, state)
   }
   const others = byName(
-    [...gate.standing.devices.values()].filter(({ id }) => id !== gate.holder.id),
+    [...gate.effectiveRights.devices.values()].filter(({ id }) => id !== gate.holder.id),
   )
   const namesOf = (state: keyof Spread): string[] =>
     others

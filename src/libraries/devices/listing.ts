@@ -1,6 +1,6 @@
 // The list of devices as plain data, for programs and people.
 
-import type { Standing } from '../../../protocol/devices/effective-rights.ts'
+import type { EffectiveRights } from '../../../protocol/devices/effective-rights.ts'
 import type { Rule } from '../../../protocol/devices/rights.ts'
 
 /** A device in the list. */
@@ -38,18 +38,22 @@ export interface DeviceListing {
   }[]
 }
 
-export function listingOf(standing: Standing): DeviceListing {
-  const devices = [...standing.devices.values()].map(({ id, name, nodes, isContested }) => {
-    const roles = standing.deviceOf({ id, via: undefined })?.roles ?? []
+export function listingOf(effectiveRights: EffectiveRights): DeviceListing {
+  const devices = [...effectiveRights.devices.values()].map(({ id, name, nodes, isContested }) => {
+    const roles = effectiveRights.deviceOf({ id, via: undefined })?.roles ?? []
     return { id, name, roles: [...roles], nodes: [...nodes], isContested }
   })
-  const roles = [...standing.roles].map(([name, { rules, isContested }]) => {
+  const roles = [...effectiveRights.roles].map(([name, { rules, isContested }]) => {
     return { name, rules: rules.map((rule) => ({ ...rule })), isContested }
   })
-  const revoked = [...standing.revoked].map(([id, name]) => {
-    return { id, name, ...(standing.formers.get(id)?.isReplaced && { isReplaced: true as const }) }
+  const revoked = [...effectiveRights.revoked].map(([id, name]) => {
+    return {
+      id,
+      name,
+      ...(effectiveRights.formers.get(id)?.isReplaced && { isReplaced: true as const }),
+    }
   })
-  const { isEnforced } = standing
+  const { isEnforced } = effectiveRights
   return { isEnforced, devices: byName(devices), roles: byName(roles), revoked: byName(revoked) }
 }
 

@@ -85,17 +85,19 @@ export class Recovery {
     formerId?: string,
   ) {
     const node = deviceNodeOf(lyre) as DeviceNode
-    const { standing, device } = node.gate
+    const { effectiveRights, device } = node.gate
     this.#lyre = lyre
     this.#node = node
     this.#recovery = recovery
 
     this.#lost = without.flatMap((word) => findLost(device.list, device.id, word))
     this.#former =
-      formerId === undefined ? [] : [{ id: formerId, name: standing.revoked.get(formerId) ?? name }]
-    this.#name = standing.devices.get(device.id)?.name ?? name
+      formerId === undefined
+        ? []
+        : [{ id: formerId, name: effectiveRights.revoked.get(formerId) ?? name }]
+    this.#name = effectiveRights.devices.get(device.id)?.name ?? name
 
-    const others = [...standing.devices.values()].filter(
+    const others = [...effectiveRights.devices.values()].filter(
       (one) => one.id !== device.id && !this.#lost.some(({ id }) => id === one.id),
     )
     if (others.some((other) => other.name === this.#name)) {
@@ -104,7 +106,7 @@ export class Recovery {
       )
     }
 
-    this.list = listingOf(standing)
+    this.list = listingOf(effectiveRights)
     this.absent = byName(
       unmetOf(node).filter((one) => !this.#lost.some(({ id }) => id === one.id)),
     ).map((one) => one.name)
@@ -128,9 +130,9 @@ export class Recovery {
       throw new UsageError(`${String(unknown).slice(0, SHORT_ID_DIGITS)} is none of the changes`)
 
     const { device } = this.#node.gate
-    const { list, notary } = device
+    const { list, networkSignatures } = device
     const sign = (pair: SigningPair, statement: Statement): Entry =>
-      list.decode(signEntry(notary, pair, statement))
+      list.decode(signEntry(networkSignatures, pair, statement))
 
     const revocations = [...this.#lost, ...this.#former].map(
       (gone): Statement => ({ type: 'revoke', device: gone.id, name: gone.name }),
@@ -150,14 +152,14 @@ export class Recovery {
     })
 
     const { met } = this.#node.problems
-    const present = [...list.standing.devices.values()].filter(({ id }) => met.has(id))
+    const present = [...list.effectiveRights.devices.values()].filter(({ id }) => met.has(id))
     const expected = [...met.keys()]
     for (const { id } of present) met.delete(id)
     list.add(entries)
     device.vouch()
 
     // Also wait for a new handshake with each device whose grant is dropped: it obeys the lost owner until it receives the new list.
-    const { devices, revoked } = list.standing
+    const { devices, revoked } = list.effectiveRights
     const unnotified = (): Granted[] =>
       present.filter(({ id }) => !(devices.has(id) || revoked.has(id) || met.has(id)))
     const [spread] = await Promise.all([
@@ -202,13 +204,13 @@ export class Recovery {
     }
 
     const generation = (list.base?.content.generation ?? 0) + (lost.length > 0 ? REMOVAL_STEP : 1)
-    const owners = [...list.standing.devices.values()]
+    const owners = [...list.effectiveRights.devices.values()]
       .filter(({ isOwner }) => isOwner)
       .map(({ id }) => id)
     return {
       type: 'base',
       generation,
-      isEnforced: list.standing.isEnforced,
+      isEnforced: list.effectiveRights.isEnforced,
       owners: [...new Set([...owners.filter((id) => !lost.includes(id)), own])],
       kept: kept.map(({ id }) => id),
     }
@@ -216,7 +218,7 @@ export class Recovery {
 
   #ownGrant(): Statement {
     const { list, id } = this.#node.gate.device
-    const { roles = [], nodes = [], invitation = '' } = list.standing.devices.get(id) ?? {}
+    const { roles = [], nodes = [], invitation = '' } = list.effectiveRights.devices.get(id) ?? {}
     const earlier = [...list.entries.values()].filter(
       ({ content }) => content.type === 'grant' && content.device === id,
     )
@@ -283,7 +285,7 @@ export async function openRecoveryAt(
     try {
       await lyre.start({ signal })
       await gather(lyre, gatherMs, signal)
-      const { devices } = device.list.standing
+      const { devices } = device.list.effectiveRights
       const isSpent = key.network !== undefined && formerId === undefined && !devices.has(device.id)
       if (!isSpent) return new Recovery(lyre, recovery, options, formerId)
     } catch (error) {
@@ -313,7 +315,7 @@ async function gather(
   const isComplete = (): boolean =>
     list.base !== undefined &&
     unmetOf(node).length === 0 &&
-    [...list.standing.revoked.keys()].every((id) => node.problems.met.has(id))
+    [...list.effectiveRights.revoked.keys()].every((id) => node.problems.met.has(id))
   await waitFor(lyre, isComplete, { timeoutMs: gatherMs, signal })
   if (list.base !== undefined) return
   throw new TimeoutError(
@@ -335,7 +337,7 @@ async function waitFor(
 }
 
 function unmetOf({ gate, problems }: DeviceNode): Granted[] {
-  return [...gate.standing.devices.values()].filter(
+  return [...gate.effectiveRights.devices.values()].filter(
     ({ id }) => id !== gate.holder.id && !problems.met.has(id),
   )
 }

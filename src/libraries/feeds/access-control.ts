@@ -11,24 +11,24 @@ import {
   type Sender,
 } from '../../../protocol/feeds/message-authorization.ts'
 import { type Actor, type Lyre, quoted, Rights, type Scope } from '../kit.ts'
-import type { Reports } from './problem-reports.ts'
+import type { FeedReports } from './problem-reports.ts'
 import type { OwnOrigins } from './store/types.ts'
 
 const ORIGINS_MAX = 256
 
 /** Checks the rights of nodes in one feed. */
-export class Authority {
+export class FeedAccessControl {
   /** Creates and recognizes the origins of this device. Undefined unless the node is a machine in the list of devices. */
   readonly origins: OwnOrigins | undefined
   readonly rights: Rights
   readonly #scope: Scope
   readonly #lyre: Lyre
-  readonly #reports: Reports
+  readonly #reports: FeedReports
   /** This machine's device id. Kept here so that it still recognizes its origins if it is removed from the list of devices. */
   readonly #id: string | undefined
   readonly #authors = new RecentMap<string, string>(ORIGINS_MAX)
 
-  constructor(scope: Scope, reports: Reports) {
+  constructor(scope: Scope, reports: FeedReports) {
     const { lyre } = scope
     this.rights = Rights.of(lyre)
     this.#scope = scope

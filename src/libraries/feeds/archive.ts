@@ -61,7 +61,7 @@ export async function saveFeedWith(
   }
 
   const lock = new ArchiveLock(lyre.disk, storage, folder)
-  const archive = new Archive(lyre, folder, lock)
+  const archive = new FeedArchive(lyre, folder, lock)
   const handleGap = (gap: FeedGap): void => archive.handleGap(gap)
   busy.add(folder)
 
@@ -83,7 +83,7 @@ export async function saveFeedWith(
   }
 }
 
-class Archive {
+class FeedArchive {
   readonly #lyre: Lyre
   readonly #folder: string
   readonly #lock: ArchiveLock

@@ -84,10 +84,10 @@ export class FeedConfirmations {
     await appends
     const appended = this.#unchecked
 
-    const { authority } = this.#context
+    const { accessControl } = this.#context
     // Go by the key, because a revoked node has no `device`, and its own logs would look foreign.
-    const self = { device: authority.rights.holder }
-    const logs = this.#ownLogs().filter(({ origin }) => !authority.isForeign(self, origin))
+    const self = { device: accessControl.rights.holder }
+    const logs = this.#ownLogs().filter(({ origin }) => !accessControl.isForeign(self, origin))
     const goals = logs.flatMap(({ id, origin, since, epochRanges, ranges }) => {
       const tip = tipOf(epochRanges)
       const addressed = (this.#isEnded(origin) ? [] : [...this.#addressed])
@@ -148,7 +148,7 @@ export class FeedConfirmations {
     const last = tipOf(log.epochRanges)
     const addressed = to === undefined ? undefined : this.#addressed.get(to)
     // Include the entries held back by damage, because a reader that has moved on to a later epoch still lacks them.
-    const held = to === undefined ? peerStates.losses.withheldIn(log)[0]?.first : undefined
+    const held = to === undefined ? peerStates.lostEntries.withheldIn(log)[0]?.first : undefined
     const own = this.#isEnded(log.origin) ? last : (addressed?.first ?? this.#firstAppended)
     const first = Math.max(known + 1, Math.min(last, own, held ?? last))
     const needed = first > last ? [] : intersect(log.ranges, [{ first, last }])
@@ -321,7 +321,7 @@ export class FeedConfirmations {
 
   /** Whether an origin predates the device key, so that new entries are no longer appended to it. */
   #isEnded(origin: string): boolean {
-    return this.#context.authority.origins?.has(origin) === false
+    return this.#context.accessControl.origins?.has(origin) === false
   }
 
   #ownLogs(): LogSummary[] {

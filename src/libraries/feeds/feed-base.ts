@@ -1,9 +1,9 @@
 // The parts of a feed that know nothing about other nodes.
 
 import type { NodeClock, Scope } from '../kit.ts'
-import type { Authority } from './access-control.ts'
+import type { FeedAccessControl } from './access-control.ts'
 import type { FeedSettings } from './options.ts'
-import type { Reports } from './problem-reports.ts'
+import type { FeedReports } from './problem-reports.ts'
 import type { Store } from './store/types.ts'
 
 export interface FeedBase {
@@ -11,7 +11,7 @@ export interface FeedBase {
   readonly clock: NodeClock
   readonly random: () => number
   readonly settings: FeedSettings
-  readonly reports: Reports
-  readonly authority: Authority
+  readonly reports: FeedReports
+  readonly accessControl: FeedAccessControl
   readonly store: Store
 }

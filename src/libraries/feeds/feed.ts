@@ -5,9 +5,9 @@ import type { Range } from '../../../protocol/feeds/ranges.ts'
 import type { SavedPosition } from '../../../protocol/feeds/saved-state.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import {
+  ClosableEmitter,
   checkObject,
   noteWork,
-  Opened,
   onAbort,
   ResettableTimer,
   UsageError,
@@ -16,10 +16,10 @@ import {
 } from '../kit.ts'
 import { FeedConfirmations } from './confirmations.ts'
 import type { FeedContext, HandlerCalls } from './context.ts'
-import { Exchange } from './message-router.ts'
+import { MessageRouter } from './message-router.ts'
 import { entryOf, formatId, type ReadSettings, readSettingsOf, valueOfEntry } from './options.ts'
 import { PositionFile } from './position-file.ts'
-import { Reading } from './read-loop.ts'
+import { ReadLoop } from './read-loop.ts'
 import type { SavedPeerStates } from './remembered-peers.ts'
 import { statusOf } from './status.ts'
 import type { LogSummary } from './store/types.ts'
@@ -41,7 +41,7 @@ const WAIT_OPTIONS = { signal: true, timeoutMs: true }
 
 /** What openFeed() has read from the disk. */
 export interface Opening
-  extends Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'authority' | 'store'> {
+  extends Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'accessControl' | 'store'> {
   readonly peers: SavedPeerStates
   readonly position: SavedPosition | undefined
   readonly calls: HandlerCalls
@@ -50,16 +50,16 @@ export interface Opening
 }
 
 /** See {@link Feed}. */
-export class OpenFeed extends Opened<FeedEvents> implements Feed {
+export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
   readonly name: string
-  readonly #exchange: Exchange
+  readonly #router: MessageRouter
   readonly #context: FeedContext
   readonly #waiters: Waiters
   readonly #confirmations: FeedConfirmations
   readonly #file: PositionFile
   readonly #calls: HandlerCalls
   readonly #release: () => void
-  #reading: Reading | undefined
+  #readLoop: ReadLoop | undefined
   /** Appends settle in order, so waiting for the last one waits for all. */
   #lastAppend: Promise<unknown> = Promise.resolve()
   #isStopping = false
@@ -74,13 +74,13 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     this.name = base.reports.feed
     const timer = (callback: () => void) => new ResettableTimer(clock, callback)
     this.#waiters = new Waiters({ now: clock.now, timer }, () => clock.defer(() => {}))
-    const exchange = new Exchange(base, peers, () => this.#waiters.settle())
-    this.#exchange = exchange
-    this.#context = exchange.context
-    this.#file = new PositionFile(this.#context, position, () => exchange.handleAcks())
+    const router = new MessageRouter(base, peers, () => this.#waiters.settle())
+    this.#router = router
+    this.#context = router.context
+    this.#file = new PositionFile(this.#context, position, () => router.handleAcks())
     this.#confirmations = new FeedConfirmations(
       this.#context,
-      exchange.holder.progress,
+      router.logServer.progress,
       this.#waiters,
     )
     this.#calls = calls
@@ -99,7 +99,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
   /** Closes the store even if the handler still runs, because a stopped node releases its state folder. */
   handleStop(signal: AbortSignal): Promise<void> {
     return this.#close(signal).finally(() => {
-      if (this.#reading?.isHandling) this.#context.reports.handleCutOff()
+      if (this.#readLoop?.isHandling) this.#context.reports.handleCutOff()
       return this.#end()
     })
   }
@@ -111,7 +111,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
 
   /** The logs have changed. */
   handleChange(): void {
-    this.#exchange.handleChange()
+    this.#router.handleChange()
   }
 
   append(value: unknown, options: AppendOptions = {}): Promise<string> {
@@ -122,11 +122,11 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
   async #append(value: unknown, options: AppendOptions): Promise<string> {
     this.#checkOpen()
     const entry = entryOf(this.#context.scope.lyre, value, options)
-    const { scope, authority, store, settings } = this.#context
+    const { scope, accessControl, store, settings } = this.#context
     settings.validators?.check('the entry', valueOfEntry(entry))
     // Only report a missing right, and store the entry anyway, so that a missing rule loses no data.
-    authority.tries(scope.lyre, 'append')
-    if (entry.to !== undefined) authority.checkRecipient(entry.to)
+    accessControl.tries(scope.lyre, 'append')
+    if (entry.to !== undefined) accessControl.checkRecipient(entry.to)
     if (isUuid(entry.to) && !scope.lyre.peers().some(({ name }) => name === entry.to))
       this.#context.reports.handleUuidAsName(entry.to)
     const appending = store.append(entry)
@@ -144,7 +144,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     const { signal } = settings
     if (signal?.aborted) return
     this.#checkOpen(this.#isStopping)
-    if (this.#reading !== undefined) {
+    if (this.#readLoop !== undefined) {
       throw new UsageError(`the feed ${this.name} has one position: await the read() before first`)
     }
     let isRenamed = await this.#readUnderName(handler, settings)
@@ -155,7 +155,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
 
   #mayGoOn(signal: AbortSignal | undefined): boolean {
     const isOpen = !this.#isStopping && this.#closing === undefined && !this.#context.scope.isClosed
-    return isOpen && !signal?.aborted && this.#reading === undefined
+    return isOpen && !signal?.aborted && this.#readLoop === undefined
   }
 
   /**
@@ -166,35 +166,35 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     handler: (entry: FeedEntry) => unknown,
     settings: ReadSettings,
   ): Promise<boolean> {
-    const { links, authority } = this.#context
+    const { links, accessControl } = this.#context
     links.followName()
 
     const gap = (gap: FeedGap): void => void this.emit('gap', gap)
     const withheld = (skipped: FeedWithheld): void => void this.emit('withheld', skipped)
     const handlers = { entry: handler, gap, withheld, calls: this.#calls }
-    const reading = new Reading(this.#context, this.#file, handlers, settings)
-    this.#reading = reading
-    this.#exchange.setReader(reading.pulling)
+    const readLoop = new ReadLoop(this.#context, this.#file, handlers, settings)
+    this.#readLoop = readLoop
+    this.#router.setReader(readLoop.fetchDriver)
 
-    const stopListening = onAbort(settings.signal, () => reading.pulling.end())
+    const stopListening = onAbort(settings.signal, () => readLoop.fetchDriver.end())
     let isRenamed = false
-    const unwatch = authority.rights.watch(() => {
+    const unwatch = accessControl.rights.watch(() => {
       // Restart reading after a rename, except for a peek, which would lose its position and sends no acknowledgements.
-      if (!links.isRenamed || settings.peek || reading.pulling.hasEnded) return
+      if (!links.isRenamed || settings.peek || readLoop.fetchDriver.hasEnded) return
       isRenamed = true
-      reading.pulling.end()
+      readLoop.fetchDriver.end()
     })
 
     try {
-      await reading.run()
+      await readLoop.run()
       return isRenamed
     } finally {
       unwatch()
       stopListening()
-      reading.pulling.end()
+      readLoop.fetchDriver.end()
       await this.#file.save()
-      this.#reading = undefined
-      this.#exchange.setReader(undefined)
+      this.#readLoop = undefined
+      this.#router.setReader(undefined)
     }
   }
 
@@ -220,11 +220,11 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     if (typeof nameOrId !== 'string' || nameOrId === '' || !fits(nameOrId, TEXT_BYTES_MAX)) {
       throw new UsageError('forgetReader() takes the name or the id of a reader, as in status()')
     }
-    const { scope, peerStates, links, authority } = this.#context
-    authority.tries(scope.lyre, 'keep')
+    const { scope, peerStates, links, accessControl } = this.#context
+    accessControl.tries(scope.lyre, 'keep')
     const ack = { reader: '', name: nameOrId, origin: '', branchPositions: [], isForgotten: true }
     for (const { uuid } of links.members) links.send(uuid, { type: 'done', isRelayed: false, ack })
-    if (peerStates.forget(nameOrId)) this.#exchange.handleAcks()
+    if (peerStates.forget(nameOrId)) this.#router.handleAcks()
     await Promise.all([peerStates.save(), this.#file.save()])
   }
 
@@ -238,17 +238,17 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
 
   /** Lets the handler finish its entry, and saves the position, while the node and its other libraries still work. */
   #finishReading(): Promise<unknown> | undefined {
-    const reading = this.#reading
+    const readLoop = this.#readLoop
     this.#isStopping = true
-    reading?.pulling.end()
-    if (reading === undefined) return undefined
-    if (reading.isCalling) {
+    readLoop?.fetchDriver.end()
+    if (readLoop === undefined) return undefined
+    if (readLoop.isCalling) {
       // The handler itself called stop() and may await it, so no stop() call, even an earlier one, may wait for the handler.
       this.#isStoppedByHandler = true
       this.#waiters.settle()
       return undefined
     }
-    const poll = () => this.#reading === undefined || this.#isStoppedByHandler || undefined
+    const poll = () => this.#readLoop === undefined || this.#isStoppedByHandler || undefined
     const limits = { signal: undefined, timeoutMs: Number.POSITIVE_INFINITY }
     return this.#waiters.wait(limits, { poll, late: () => '' })
   }
@@ -264,18 +264,18 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
   }
 
   async #linger(signal: AbortSignal | undefined): Promise<void> {
-    const { holder } = this.#exchange
+    const { logServer } = this.#router
     const until = (timeoutMs: number, isMet: () => boolean) =>
       this.#waiters.wait(
         { signal, timeoutMs },
         { poll: () => isMet() || undefined, late: () => '' },
       )
-    const isRead = () => this.#reading === undefined
-    this.#reading?.pulling.end()
+    const isRead = () => this.#readLoop === undefined
+    this.#readLoop?.fetchDriver.end()
     // Ignore a failure, because the final sync then fails too, and reports it.
     await this.#context.store.sync().catch(() => {})
     try {
-      await until(LINGER_MS, () => isRead() && holder.isServed)
+      await until(LINGER_MS, () => isRead() && logServer.isServed)
     } catch {
       // The wait has timed out. Peers fetch the remaining entries when they next meet this node.
     }
@@ -295,7 +295,7 @@ export class OpenFeed extends Opened<FeedEvents> implements Feed {
     const { scope, store, peerStates } = this.#context
     try {
       await this.#file.close()
-      this.#exchange.holder.announce(undefined, true)
+      this.#router.logServer.announce(undefined, true)
       scope.close()
       await peerStates.save()
       await store.close()

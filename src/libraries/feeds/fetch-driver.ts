@@ -1,11 +1,11 @@
-// Connects a `Puller` state machine to the peer links and the clock, and passes the fetched entries to a reader or a keeper.
+// Connects a `FetchScheduler` state machine to the peer links and the clock, and passes the fetched entries to a reader or a keeper.
 // Spec: feeds.md.
 
 import { freeBatches } from '../../../protocol/feeds/batch-buffers.ts'
 import type { Answer, Handled, Have } from '../../../protocol/feeds/feeds.ts'
 import {
-  Puller,
-  type PullerOptions,
+  FetchScheduler,
+  type FetchSchedulerOptions,
   type ReceivedDelivery,
 } from '../../../protocol/feeds/fetch-scheduler.ts'
 import { stillCounts } from '../../../protocol/feeds/message-authorization.ts'
@@ -15,9 +15,9 @@ import type { Member } from './peer-links.ts'
 
 const IDS = 2 ** 40
 
-/** Drives a `Puller`. It uses uptime() as its clock, because entries also age while the machine sleeps. */
-export class Pulling {
-  readonly puller: Puller
+/** Drives a `FetchScheduler`. It uses uptime() as its clock, because entries also age while the machine sleeps. */
+export class FetchDriver {
+  readonly scheduler: FetchScheduler
   /** Called before the puller gets a HAVE. */
   onHave: (have: Have, member: Member) => void = () => {}
   /** Called with each answer to a QUERY. */
@@ -31,10 +31,10 @@ export class Pulling {
   #wake: (() => void) | undefined
   #hasEnded = false
 
-  constructor(context: FeedContext, options: Omit<PullerOptions, 'uuid'>) {
+  constructor(context: FeedContext, options: Omit<FetchSchedulerOptions, 'uuid'>) {
     const { uuid } = context.links.self
     this.#context = context
-    this.puller = new Puller({ ...options, uuid }, Math.floor(context.random() * IDS))
+    this.scheduler = new FetchScheduler({ ...options, uuid }, Math.floor(context.random() * IDS))
     this.#timer = new ResettableTimer(context.clock, () => this.proceed(), 'uptime')
   }
 
@@ -47,11 +47,11 @@ export class Pulling {
     const now = this.#context.clock.uptime()
     if (message.type === 'have' && !this.#hasEnded) this.onHave(message, member)
     if (message.type === 'batch') {
-      const { authority, scope } = this.#context
-      const sender = authority.rights.hasDevices ? scope.lyre.peer(uuid) : undefined
+      const { accessControl, scope } = this.#context
+      const sender = accessControl.rights.hasDevices ? scope.lyre.peer(uuid) : undefined
       if (sender !== undefined) this.#senders.set(message.batches, sender)
-      this.puller.handleAnswer(uuid, message, now)
-    } else if (!this.puller.handleHave(uuid, message, now)) {
+      this.scheduler.handleAnswer(uuid, message, now)
+    } else if (!this.scheduler.handleHave(uuid, message, now)) {
       this.#context.reports.refuse(name, 'it has more logs than a node remembers')
     }
     this.proceed(now)
@@ -60,14 +60,16 @@ export class Pulling {
   /** Whether the list of devices still allows what was fetched (feeds.md 9.7). */
   counts({ batches, remote }: ReceivedDelivery): boolean {
     const sender = this.#senders.get(batches)
-    return sender === undefined || stillCounts(this.#context.authority.senderOf(sender), remote.log)
+    return (
+      sender === undefined || stillCounts(this.#context.accessControl.senderOf(sender), remote.log)
+    )
   }
 
   /** Runs the puller's effects and resets its timer. Call it after each input to the puller. */
   proceed(now = this.#context.clock.uptime()): void {
     if (this.#hasEnded) return
     const { scope, links, reports } = this.#context
-    for (const effect of this.puller.pollEffects(now)) {
+    for (const effect of this.scheduler.pollEffects(now)) {
       if (effect.type === 'send') links.send(effect.peer, effect.want)
       else {
         const text = `the feed ${reports.feed} waits for ${effect.count} entries of ${effect.writer} that no present node has: start ${effect.writer} or a keeper`
@@ -75,8 +77,8 @@ export class Pulling {
         this.#awaited.add(effect.writer)
       }
     }
-    if (this.#awaited.size > 0) this.#settle(this.puller.missingWriters)
-    this.#timer.set(this.puller.pollTimeout())
+    if (this.#awaited.size > 0) this.#settle(this.scheduler.missingWriters)
+    this.#timer.set(this.scheduler.pollTimeout())
     this.#wake?.()
   }
 
@@ -86,11 +88,11 @@ export class Pulling {
    */
   async run(consume: (delivery: ReceivedDelivery) => Promise<boolean>): Promise<void> {
     while (!this.#hasEnded) {
-      const delivery = this.puller.take()
+      const delivery = this.scheduler.take()
       if (delivery === undefined) await this.#woken()
       else {
         const isDone = this.counts(delivery) && (await consume(delivery))
-        this.puller.finish(delivery, isDone)
+        this.scheduler.finish(delivery, isDone)
         // After a failure, some of the batches may still wait for the disk.
         if (isDone) freeBatches(delivery.batches)
         this.proceed()

@@ -38,7 +38,7 @@ export async function answerQuery(context: FeedContext, { origin, name }: Query)
   while (weightOf(branchPositions) > WEIGHT_MAX) branchPositions.shift()
 
   const isWriter = logs.some(({ isOwn }) => isOwn)
-  const keepers = isWriter ? peerStates.losses.keepers : []
+  const keepers = isWriter ? peerStates.lostEntries.keepers : []
   return { type: 'handled', origin, name, isWriter, keepers, branchPositions }
 }
 

@@ -3,39 +3,39 @@
 
 import { type Batch, batchFrom, epochRangeOf } from '../../../protocol/feeds/batch.ts'
 import type { Delivery } from '../../../protocol/feeds/delivery-buffer.ts'
-import { Copies } from '../../../protocol/feeds/keeper-progress.ts'
+import { KeeperProgress } from '../../../protocol/feeds/keeper-progress.ts'
 import { subtract } from '../../../protocol/feeds/ranges.ts'
 import type { FeedContext } from './context.ts'
-import { Pulling } from './fetch-driver.ts'
+import { FetchDriver } from './fetch-driver.ts'
 
 /** How long a keeper waits after its disk has refused a copy. */
 const RETRY_MS = 5_000
 
 /** The keeper of a feed. */
 export class Keeper {
-  readonly pulling: Pulling
+  readonly fetchDriver: FetchDriver
   readonly #context: FeedContext
-  readonly #copies: Copies
+  readonly #keeperProgress: KeeperProgress
 
   constructor(context: FeedContext) {
-    const copies = new Copies(context.store.logs())
+    const keeperProgress = new KeeperProgress(context.store.logs())
     this.#context = context
-    this.#copies = copies
-    const branchPositionsOf = (origin: string) => copies.branchPositionsOf(origin)
-    this.pulling = new Pulling(context, {
+    this.#keeperProgress = keeperProgress
+    const branchPositionsOf = (origin: string) => keeperProgress.branchPositionsOf(origin)
+    this.fetchDriver = new FetchDriver(context, {
       isKeeper: true,
       branchPositionsOf,
-      heldOf: ({ log, epochRanges }) => copies.heldOf(log.origin, epochRanges),
+      heldOf: ({ log, epochRanges }) => keeperProgress.heldOf(log.origin, epochRanges),
     })
-    void this.pulling.run((delivery) => this.#keep(delivery))
+    void this.fetchDriver.run((delivery) => this.#keep(delivery))
     context.links.setRoles({ isKeeper: true })
   }
 
   /** The logs have changed. */
   handleChange(): void {
-    const damaged = this.#copies.handleLogs(this.#context.store.logs())
-    for (const origin of damaged) this.pulling.puller.handleLoss(origin)
-    if (damaged.length > 0) this.pulling.proceed()
+    const damaged = this.#keeperProgress.handleLogs(this.#context.store.logs())
+    for (const origin of damaged) this.fetchDriver.scheduler.handleLoss(origin)
+    if (damaged.length > 0) this.fetchDriver.proceed()
   }
 
   async #keep({ remote, batches, measuredAt }: Delivery): Promise<boolean> {
@@ -57,8 +57,8 @@ export class Keeper {
       reports.handleSuccess('store a copy')
       return true
     } catch (error) {
-      if (!this.pulling.hasEnded) reports.handleFailure('store a copy', error)
-      await this.pulling.pause(RETRY_MS)
+      if (!this.fetchDriver.hasEnded) reports.handleFailure('store a copy', error)
+      await this.fetchDriver.pause(RETRY_MS)
       return false
     }
   }

@@ -25,7 +25,7 @@ import type { Member } from './peer-links.ts'
 import type { Excerpt } from './store/types.ts'
 
 /** The serving side of a feed. */
-export class FeedHolder {
+export class FeedLogServer {
   readonly progress = new FetchProgress()
   readonly #context: FeedContext
   readonly #wants: PendingWants
@@ -44,7 +44,7 @@ export class FeedHolder {
     this.#context = context
     this.#wants = new PendingWants((id) => this.#tipOf(id))
     this.#announcer = new Announcer({
-      logs: () => peerStates.losses.describe(store.logs(), clock.now()),
+      logs: () => peerStates.lostEntries.describe(store.logs(), clock.now()),
       own: () => peerStates.own,
       relayed: () => (settings.keeper ? peerStates.others : []),
       roleOf,
@@ -52,9 +52,9 @@ export class FeedHolder {
       send: (peer, message) => links.send(peer, message),
     })
     this.#timer = scope.timer(() => {
-      const { losses } = peerStates
-      if (clock.now() >= losses.pollTimeout()) {
-        losses.describe(store.logs(), clock.now())
+      const { lostEntries } = peerStates
+      if (clock.now() >= lostEntries.pollTimeout()) {
+        lostEntries.describe(store.logs(), clock.now())
         this.#announcer.announceLogs()
         declared()
       }
@@ -80,11 +80,11 @@ export class FeedHolder {
     const isSelf = uuid === this.#context.links.self.uuid
     this.#announcer.handleHello(uuid, isReader || (isKeeper && !isSelf))
     // Resend the acknowledgements, because this HELLO may follow a change of the list of devices (feeds.md 9.7).
-    if (this.#context.authority.rights.hasDevices) this.#announcer.repeatAcks(uuid)
+    if (this.#context.accessControl.rights.hasDevices) this.#announcer.repeatAcks(uuid)
     if (!isReader && !isKeeper) this.#wants.handleExit(uuid)
     this.announce([uuid])
     // Announce to all peers, because this keeper's arrival may end the wait for copies of damaged entries.
-    if (isKeeper && this.#context.peerStates.losses.pollTimeout() !== NEVER) this.announce()
+    if (isKeeper && this.#context.peerStates.lostEntries.pollTimeout() !== NEVER) this.announce()
   }
 
   handleWant({ uuid, name }: Member, want: Want): void {
@@ -139,7 +139,7 @@ export class FeedHolder {
   }
 
   #count(uuid: Uuid, name: string, want: Want): void {
-    if (!want.isKeeper || this.#context.authority.isKeeper(uuid)) {
+    if (!want.isKeeper || this.#context.accessControl.isKeeper(uuid)) {
       this.progress.handleWant(uuid, name, want)
     } else this.#uncounted.set(uuid, (this.#uncounted.get(uuid) ?? new Map()).set(want.log, want))
   }
@@ -148,7 +148,7 @@ export class FeedHolder {
     if (this.#context.scope.isClosed) return
     const { clock, peerStates } = this.#context
     this.#announcer.handleTimeout(clock.now())
-    this.#timer.set(Math.min(this.#announcer.pollTimeout(), peerStates.losses.pollTimeout()))
+    this.#timer.set(Math.min(this.#announcer.pollTimeout(), peerStates.lostEntries.pollTimeout()))
   }
 
   async #serve(peer: Uuid): Promise<void> {

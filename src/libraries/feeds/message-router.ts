@@ -6,9 +6,9 @@ import { NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import type { FeedMessage, HeldLog } from '../../../protocol/feeds/feeds.ts'
 import { mayOffer, stillCounts } from '../../../protocol/feeds/message-authorization.ts'
 import type { FeedContext } from './context.ts'
-import type { Pulling } from './fetch-driver.ts'
+import type { FetchDriver } from './fetch-driver.ts'
 import { Keeper } from './keeper.ts'
-import { FeedHolder } from './log-server.ts'
+import { FeedLogServer } from './log-server.ts'
 import { Links, type Member } from './peer-links.ts'
 import { PeerStates, type SavedPeerStates } from './remembered-peers.ts'
 import { StatusValue } from './status.ts'
@@ -17,17 +17,17 @@ import { StatusValue } from './status.ts'
 const RIGHTS_MS = 30_000
 
 /** The network side of a feed. */
-export class Exchange {
+export class MessageRouter {
   readonly context: FeedContext
-  readonly holder: FeedHolder
+  readonly logServer: FeedLogServer
   readonly #keeper: Keeper | undefined
   readonly #status: StatusValue
   readonly #changed: () => void
-  #reader: Pulling | undefined
+  #reader: FetchDriver | undefined
 
   /** @param changed called after each event that may settle a pending wait. */
   constructor(
-    base: Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'authority' | 'store'>,
+    base: Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'accessControl' | 'store'>,
     saved: SavedPeerStates,
     changed: () => void,
   ) {
@@ -39,26 +39,26 @@ export class Exchange {
     const links = new Links(base, base.settings.memory, {
       message: (member, message) => this.#handleMessage(member, message),
       exit: (uuid) => this.#handleExit(uuid),
-      free: (uuid) => this.holder.announce([uuid]),
+      free: (uuid) => this.logServer.announce([uuid]),
     })
     this.context = { ...base, clock, random: () => lyre.random(), peerStates, links }
     this.#changed = changed
 
-    this.holder = new FeedHolder(this.context, changed, (peer, origin) => {
-      const [pulling] = this.#pullings
-      if (peer === lyre.uuid || pulling === undefined) return undefined
+    this.logServer = new FeedLogServer(this.context, changed, (peer, origin) => {
+      const [fetchDriver] = this.#fetchDrivers
+      if (peer === lyre.uuid || fetchDriver === undefined) return undefined
       // Any peer may become a writer, so all get the acknowledgement by which a reader announces itself.
-      return origin === NO_ORIGIN ? 'writer' : pulling.puller.roleOf(peer, origin)
+      return origin === NO_ORIGIN ? 'writer' : fetchDriver.scheduler.roleOf(peer, origin)
     })
 
     this.#keeper = base.settings.keeper ? new Keeper(this.context) : undefined
     this.#status = new StatusValue(this.context)
     this.#status.publish()
     scope.own(() => {
-      for (const pulling of this.#pullings) pulling.end()
+      for (const fetchDriver of this.#fetchDrivers) fetchDriver.end()
     })
 
-    const { rights } = base.authority
+    const { rights } = base.accessControl
     if (!rights.hasDevices) return
     scope.own(rights.watch(() => this.#handleList()))
     const timer = scope.timer(() => check())
@@ -70,12 +70,12 @@ export class Exchange {
   }
 
   /** Sets the active reader when read() begins, and clears it (undefined) when read() ends. */
-  setReader(reader: Pulling | undefined): void {
+  setReader(reader: FetchDriver | undefined): void {
     if (this.context.scope.isClosed) return
-    if (reader === undefined) this.holder.announce(undefined, true)
+    if (reader === undefined) this.logServer.announce(undefined, true)
     this.#reader = reader
     this.context.links.setRoles({ isReader: reader !== undefined })
-    if (reader !== undefined) this.holder.announce()
+    if (reader !== undefined) this.logServer.announce()
     this.#status.publish()
     this.#changed()
   }
@@ -84,44 +84,47 @@ export class Exchange {
   handleChange(): void {
     if (this.context.scope.isClosed) return
     this.#keeper?.handleChange()
-    this.holder.handleChange()
+    this.logServer.handleChange()
     this.#status.publishSoon()
   }
 
   /** New acknowledgements were stored. */
   handleAcks(): void {
     if (this.context.scope.isClosed) return
-    this.holder.announce()
+    this.logServer.announce()
     this.#status.publishSoon()
     this.#changed()
   }
 
-  get #pullings(): Pulling[] {
-    return [this.#keeper?.pulling, this.#reader].filter((pulling) => pulling !== undefined)
+  get #fetchDrivers(): FetchDriver[] {
+    return [this.#keeper?.fetchDriver, this.#reader].filter(
+      (fetchDriver) => fetchDriver !== undefined,
+    )
   }
 
   /** Reports any missing right of this node that would make peers refuse its logs. */
   #checkOwnRights(): void {
-    const { scope, settings, authority, store } = this.context
-    if (settings.keeper) authority.tries(scope.lyre, 'keep')
-    const self = authority.senderOf(scope.lyre)
+    const { scope, settings, accessControl, store } = this.context
+    if (settings.keeper) accessControl.tries(scope.lyre, 'keep')
+    const self = accessControl.senderOf(scope.lyre)
     for (const log of store.logs()) mayOffer(self, log)
   }
 
   /** The list of devices has changed (feeds.md 9.7). */
   #handleList(): void {
-    const { scope, clock, authority, links, peerStates } = this.context
-    authority.handleChange()
+    const { scope, clock, accessControl, links, peerStates } = this.context
+    accessControl.handleChange()
     this.#checkOwnRights()
     for (const member of links.members) {
-      const sender = authority.senderOf(scope.lyre.peer(member.uuid) ?? {})
+      const sender = accessControl.senderOf(scope.lyre.peer(member.uuid) ?? {})
       const counts = (log: HeldLog): boolean => stillCounts(sender, log)
-      for (const { puller } of this.#pullings) puller.retain(member.uuid, counts, clock.uptime())
+      for (const { scheduler } of this.#fetchDrivers)
+        scheduler.retain(member.uuid, counts, clock.uptime())
       peerStates.handleHello(member)
     }
-    for (const pulling of this.#pullings) pulling.proceed()
+    for (const fetchDriver of this.#fetchDrivers) fetchDriver.proceed()
     if (peerStates.retireRevoked()) this.handleAcks()
-    this.holder.handleList()
+    this.logServer.handleList()
     links.greetAgain()
     this.#changed()
   }
@@ -132,24 +135,24 @@ export class Exchange {
     switch (message.type) {
       case 'hello':
         if (!isSelf) peerStates.handleHello(member)
-        this.holder.handleHello(member)
+        this.logServer.handleHello(member)
         this.#status.publishSoon()
         this.#changed()
         break
 
       case 'want':
-        this.holder.handleWant(member, message)
+        this.logServer.handleWant(member, message)
         this.#changed()
         break
 
       case 'done':
-        this.holder.handleDone(member, message)
+        this.logServer.handleDone(member, message)
         if (peerStates.handleDone(message)) this.handleAcks()
-        else if (message.audience !== undefined) this.holder.announce()
+        else if (message.audience !== undefined) this.logServer.announce()
         break
 
       case 'query':
-        this.holder.handleQuery(member, message)
+        this.logServer.handleQuery(member, message)
         break
       case 'handled':
         this.#reader?.onHandled(message, member)
@@ -158,22 +161,22 @@ export class Exchange {
 
       default:
         this.#reader?.handleMessage(member, message)
-        if (!isSelf) this.#keeper?.pulling.handleMessage(member, message)
+        if (!isSelf) this.#keeper?.fetchDriver.handleMessage(member, message)
         if (message.type === 'batch' || isSelf) break
-        this.holder.announce(
+        this.logServer.announce(
           this.#keeper && peerStates.handleHave(message) ? undefined : [member.uuid],
         )
     }
   }
 
   #handleExit(uuid: Uuid): void {
-    this.context.peerStates.losses.handleExit(uuid)
-    this.holder.handleExit(uuid)
-    for (const pulling of this.#pullings) {
-      pulling.puller.handleExit(uuid, this.context.clock.uptime())
-      pulling.proceed()
+    this.context.peerStates.lostEntries.handleExit(uuid)
+    this.logServer.handleExit(uuid)
+    for (const fetchDriver of this.#fetchDrivers) {
+      fetchDriver.scheduler.handleExit(uuid, this.context.clock.uptime())
+      fetchDriver.proceed()
     }
-    this.holder.announce([])
+    this.logServer.announce([])
     this.#status.publishSoon()
     this.#changed()
   }

@@ -1,12 +1,12 @@
 // Opens a feed: starts the node, and reads the store.
 
 import { type Lyre, perNode, Scope, UsageError } from '../kit.ts'
-import { Authority } from './access-control.ts'
+import { FeedAccessControl } from './access-control.ts'
 import type { HandlerCalls } from './context.ts'
 import { OpenFeed } from './feed.ts'
 import { type FeedSettings, settingsOf } from './options.ts'
 import { PositionFile } from './position-file.ts'
-import { Reports } from './problem-reports.ts'
+import { FeedReports } from './problem-reports.ts'
 import { PeerStates } from './remembered-peers.ts'
 import { openStore } from './store/store.ts'
 import type { Feed, FeedOptions } from './types.ts'
@@ -61,12 +61,12 @@ async function open(
   calls: HandlerCalls,
   release: () => void,
 ): Promise<OpenFeed> {
-  const reports = new Reports(scope, name)
-  const authority = new Authority(scope, reports)
+  const reports = new FeedReports(scope, name)
+  const accessControl = new FeedAccessControl(scope, reports)
   let feed: OpenFeed | undefined
   const store = await openStore(scope.lyre, name, {
     ...settings,
-    origins: authority.origins,
+    origins: accessControl.origins,
     onChange: () => feed?.handleChange(),
     readOf: (log) => feed?.readOf(log) ?? [],
     onProblem: (problem) => reports.handleStoreProblem(problem),
@@ -74,10 +74,10 @@ async function open(
 
   try {
     const [peers, position] = [
-      await PeerStates.load(store, name, authority),
+      await PeerStates.load(store, name, accessControl),
       await PositionFile.load(store, name),
     ]
-    const base = { scope, settings, reports, authority, store }
+    const base = { scope, settings, reports, accessControl, store }
     feed = new OpenFeed({ ...base, peers, position, calls, release })
     return feed
   } catch (error) {

@@ -13,7 +13,7 @@ import {
   type Hello,
 } from '../../../protocol/feeds/feeds.ts'
 import {
-  Assembler,
+  FragmentAssembler,
   PART_BYTES_MIN,
   splitMessage,
 } from '../../../protocol/feeds/message-fragments.ts'
@@ -21,9 +21,9 @@ import { readerKeyOf } from '../../../protocol/feeds/reader-ids.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { ID_HEADER, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import type { Channel, Scope, SlowPeers } from '../kit.ts'
-import type { Authority } from './access-control.ts'
+import type { FeedAccessControl } from './access-control.ts'
 import type { FeedBase } from './feed-base.ts'
-import type { Reports } from './problem-reports.ts'
+import type { FeedReports } from './problem-reports.ts'
 
 /** Bytes reserved for the header of a whisper, the channel prefix and the flags of a part. */
 const HEADER_BYTES_MAX = 512
@@ -54,7 +54,7 @@ export interface LinkHandlers {
 interface Link {
   member: Member | undefined
   partBytes: number
-  readonly assembler: Assembler
+  readonly assembler: FragmentAssembler
   readonly parts: Uint8Array[]
 }
 
@@ -71,8 +71,8 @@ export function keyOf({ uuid, name, headers }: Pick<Peer, 'uuid' | 'name' | 'hea
 /** The peers of one feed. */
 export class Links {
   readonly #scope: Scope
-  readonly #reports: Reports
-  readonly #authority: Authority
+  readonly #reports: FeedReports
+  readonly #accessControl: FeedAccessControl
   readonly #handlers: LinkHandlers
   readonly #channel: Channel
   readonly #slowPeers: SlowPeers
@@ -82,14 +82,14 @@ export class Links {
 
   /** @throws UsageError if the node is in too many groups. */
   constructor(
-    { scope, reports, authority }: Pick<FeedBase, 'scope' | 'reports' | 'authority'>,
+    { scope, reports, accessControl }: Pick<FeedBase, 'scope' | 'reports' | 'accessControl'>,
     isTransient: boolean,
     handlers: LinkHandlers,
   ) {
     const { lyre } = scope
     this.#scope = scope
     this.#reports = reports
-    this.#authority = authority
+    this.#accessControl = accessControl
     this.#handlers = handlers
 
     const { uuid, name, limits } = lyre
@@ -184,7 +184,7 @@ export class Links {
 
   #enter({ uuid }: Peer): void {
     const state = { member: undefined, partBytes: PART_BYTES_MIN }
-    this.#links.set(uuid, { ...state, assembler: new Assembler(), parts: [] })
+    this.#links.set(uuid, { ...state, assembler: new FragmentAssembler(), parts: [] })
     this.#greet(uuid)
   }
 
@@ -231,7 +231,7 @@ export class Links {
       this.#reports.refuse(peer.name, error.message)
     }
 
-    message &&= this.#authority.admit(peer, message)
+    message &&= this.#accessControl.admit(peer, message)
     if (message?.type === 'hello') {
       const {
         isReader,

@@ -9,7 +9,7 @@ import { FEED_PREFIX, type Handled, type HeldLog } from '../../../protocol/feeds
 import type { BranchPosition } from '../../../protocol/feeds/history-comparison.ts'
 import { awaitAnswers, ResettableTimer } from '../kit.ts'
 import type { FeedContext } from './context.ts'
-import type { Pulling } from './fetch-driver.ts'
+import type { FetchDriver } from './fetch-driver.ts'
 import type { Member } from './peer-links.ts'
 
 /** How long a reader waits for answers before it goes on with a warning. */
@@ -33,18 +33,18 @@ export interface EarlierProgress {
 /** The earlier readers with the name of this node, as one call of read() learns of them. */
 export class Predecessors {
   readonly #context: FeedContext
-  readonly #pulling: Pulling
+  readonly #fetchDriver: FetchDriver
   readonly #answers = new RecentMap<string, Answers>(ORIGINS_MAX)
   readonly #closing = new AbortController()
   readonly #reportTimer: ResettableTimer
   #search: 'running' | 'ended' | undefined
   #unreportedCount = 0
 
-  constructor(context: FeedContext, pulling: Pulling) {
+  constructor(context: FeedContext, fetchDriver: FetchDriver) {
     this.#context = context
-    this.#pulling = pulling
+    this.#fetchDriver = fetchDriver
     this.#reportTimer = new ResettableTimer(context.clock, () => this.report())
-    pulling.onHandled = (answer, { uuid, key }) => {
+    fetchDriver.onHandled = (answer, { uuid, key }) => {
       if (answer.name !== context.links.self.name) return
       this.#answers.get(answer.origin)?.set(uuid, { ...answer, key })
     }
@@ -111,7 +111,7 @@ export class Predecessors {
 
     // A node that has connected again is a new member, and is asked again.
     const asked = new Set<Member>()
-    await this.#pulling.pause(timeoutMs, () => {
+    await this.#fetchDriver.pause(timeoutMs, () => {
       const awaited = this.#membersToAsk(origin).filter(({ uuid }) => !answers.has(uuid))
       for (const member of awaited.filter((it) => !asked.has(it))) {
         asked.add(member)
@@ -123,16 +123,16 @@ export class Predecessors {
   }
 
   #membersToAsk(origin: string): Member[] {
-    const { links, authority } = this.#context
+    const { links, accessControl } = this.#context
     const keeps = ({ uuid, isKeeper }: Member): boolean =>
-      isKeeper && (uuid === links.self.uuid || authority.isKeeper(uuid))
+      isKeeper && (uuid === links.self.uuid || accessControl.isKeeper(uuid))
     return [links.self, ...links.members].filter(
       (it) => it.answersQueries && (this.#holds(it, origin) || keeps(it)),
     )
   }
 
   #holds({ uuid }: Member, origin: string): boolean {
-    return this.#pulling.puller.roleOf(uuid, origin) !== undefined
+    return this.#fetchDriver.scheduler.roleOf(uuid, origin) !== undefined
   }
 
   async #searchForNodes(): Promise<void> {
@@ -140,7 +140,7 @@ export class Predecessors {
     this.#search = 'running'
     await awaitAnswers(scope.lyre, groupOfChannel(FEED_PREFIX + reports.feed), this.#closing.signal)
     this.#search = 'ended'
-    this.#pulling.proceed()
+    this.#fetchDriver.proceed()
   }
 }
 

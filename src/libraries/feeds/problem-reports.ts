@@ -17,7 +17,7 @@ const FULL_CHECK_MS = 5_000
 const DAY_MS = 86_400_000
 
 /** Reports the problems and metrics of a feed to its node. */
-export class Reports {
+export class FeedReports {
   readonly entries = { appended: 0, read: 0, kept: 0, expired: 0, missed: 0 }
   readonly feed: string
   readonly reads: StallDetector

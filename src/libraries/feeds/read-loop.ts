@@ -26,11 +26,11 @@ import type { Synced } from '../../../protocol/peers/member-sync.ts'
 import { awaitAnswers, doubtOf, ResettableTimer, UsageError } from '../kit.ts'
 import { bulkOf } from './bulk-handler.ts'
 import type { CallStore, FeedContext, HandlerCalls } from './context.ts'
-import { Pulling } from './fetch-driver.ts'
+import { FetchDriver } from './fetch-driver.ts'
 import { formatId, type ReadSettings, valueOfEntry } from './options.ts'
 import type { PositionFile } from './position-file.ts'
 import { type EarlierProgress, Predecessors } from './predecessors.ts'
-import { Seeking, skipToTail } from './start-position.ts'
+import { StartPosition, skipToTail } from './start-position.ts'
 import type { FeedEntry, FeedGap, FeedWithheld } from './types.ts'
 import { WithheldEntries } from './withheld-entries.ts'
 
@@ -43,7 +43,7 @@ const BUSY_MS = 100
 const TRANSIENT_MAX = 1_024
 
 /** The callbacks of one read(). An error that they throw ends it. */
-export interface ReadingHandlers {
+export interface ReadLoopHandlers {
   readonly entry: (entry: FeedEntry) => unknown
   readonly gap: (gap: FeedGap) => void
   readonly withheld: (withheld: FeedWithheld) => void
@@ -51,18 +51,18 @@ export interface ReadingHandlers {
 }
 
 /** The reader of a feed, until it ends. */
-export class Reading {
-  readonly pulling: Pulling
+export class ReadLoop {
+  readonly fetchDriver: FetchDriver
   readonly #context: FeedContext
   /** Undefined for a peek. */
   readonly #file: PositionFile | undefined
   readonly #bookmark: Bookmark
   readonly #position: Position
-  readonly #seeking: Seeking
+  readonly #startPosition: StartPosition
   readonly #predecessors: Predecessors
   /** The age of this call of read(). Undefined with `from`, which may ask for repeats. */
   readonly #callAge: PositionAge | undefined
-  readonly #handlers: ReadingHandlers
+  readonly #handlers: ReadLoopHandlers
   readonly #calls: CallStore
   readonly #idleMs: number
   readonly #showsRevoked: boolean
@@ -84,7 +84,7 @@ export class Reading {
   constructor(
     context: FeedContext,
     file: PositionFile,
-    handlers: ReadingHandlers,
+    handlers: ReadLoopHandlers,
     {
       from,
       peek,
@@ -95,7 +95,7 @@ export class Reading {
       idleMs = Number.POSITIVE_INFINITY,
     }: ReadSettings,
   ) {
-    const { clock, links, authority } = context
+    const { clock, links, accessControl } = context
     this.#context = context
     this.#file = peek ? undefined : file
     this.#file?.use()
@@ -113,7 +113,7 @@ export class Reading {
 
     this.#withheld = new WithheldEntries(context, {
       isPeek: peek === true,
-      isBusy: () => this.pulling.puller.isBusy(clock.uptime()),
+      isBusy: () => this.fetchDriver.scheduler.isBusy(clock.uptime()),
       onWithheld: handlers.withheld,
     })
     this.#handledAt = clock.now()
@@ -121,30 +121,32 @@ export class Reading {
     const age = this.#file?.age
     const now = { boot: clock.bootId(), uptime: clock.uptime() }
     this.#callAge = age && from === undefined ? new PositionAge(now) : undefined
-    this.#seeking = new Seeking({ bookmark, position, age, clock }, from, () =>
+    this.#startPosition = new StartPosition({ bookmark, position, age, clock }, from, () =>
       this.#file?.saveAll(),
     )
 
-    this.pulling = new Pulling(context, {
+    this.fetchDriver = new FetchDriver(context, {
       isKeeper: false,
       orderWaitMs,
-      sought: this.#seeking.sought,
-      startAt: this.#seeking.startAt,
+      sought: this.#startPosition.sought,
+      startAt: this.#startPosition.startAt,
       branchPositionsOf: (origin) => position.branchPositionsOf(origin),
       heldOf: (remote) => (peek ? [] : this.#heldOf(remote)),
       anchor: (origin, tip, finished) => position.anchor(origin, tip, finished),
     })
-    this.#predecessors = new Predecessors(context, this.pulling)
+    this.#predecessors = new Predecessors(context, this.fetchDriver)
 
     position.watcher = {
-      isPresent: (origin) => this.pulling.puller.isPresent(origin),
-      authorOf: authority.rights.hasDevices ? (origin) => authority.authorOf(origin) : undefined,
+      isPresent: (origin) => this.fetchDriver.scheduler.isPresent(origin),
+      authorOf: accessControl.rights.hasDevices
+        ? (origin) => accessControl.authorOf(origin)
+        : undefined,
       onDrop: () => this.#file && context.reports.handleDroppedWriter(),
     }
 
-    this.pulling.onHave = (have, { uuid, isTransient }) => {
+    this.fetchDriver.onHave = (have, { uuid, isTransient }) => {
       this.#unheard.delete(uuid)
-      this.#seeking.handleHave(have)
+      this.#startPosition.handleHave(have)
       if (tailCount !== undefined) skipToTail(position, have, tailCount)
       for (const { origin, isOwn } of have.logs) {
         if (isTransient && isOwn) this.#transient.set(origin, true)
@@ -162,30 +164,30 @@ export class Reading {
     return this.isHandling && this.#calls.getStore() === this.#running
   }
 
-  /** Resolves after `pulling.end()`, when the handler has finished. @throws what a handler throws; UsageError if `from` is not found. */
+  /** Resolves after `fetchDriver.end()`, when the handler has finished. @throws what a handler throws; UsageError if `from` is not found. */
   async run(): Promise<void> {
     const { scope, clock, reports } = this.#context
-    let unfound: Seeking['sought']
+    let unfound: StartPosition['sought']
     const seekTimer = new ResettableTimer(clock, () => {
-      unfound = this.#seeking.sought
-      if (unfound !== undefined) this.pulling.end()
+      unfound = this.#startPosition.sought
+      if (unfound !== undefined) this.fetchDriver.end()
     })
     const idleTimer: ResettableTimer = new ResettableTimer(clock, () => this.#checkIdle(idleTimer))
 
     const searching = new AbortController()
-    if (this.#seeking.sought !== undefined || Number.isFinite(this.#idleMs)) {
+    if (this.#startPosition.sought !== undefined || Number.isFinite(this.#idleMs)) {
       const group = groupOfChannel(FEED_PREFIX + reports.feed)
       void awaitAnswers(scope.lyre, group, searching.signal).then((synced) => {
         if (synced === undefined) return
         this.#synced = synced
         this.#unheard = new Set(synced.missing.map(({ uuid }) => uuid))
-        if (this.#seeking.sought !== undefined) seekTimer.within(SEEK_MS)
+        if (this.#startPosition.sought !== undefined) seekTimer.within(SEEK_MS)
         idleTimer.set(this.#handledAt + this.#idleMs)
       })
     }
 
     try {
-      await this.pulling.run(async (delivery) => {
+      await this.fetchDriver.run(async (delivery) => {
         let isDone = true
         if (delivery.gap === undefined) isDone = await reports.reads.watch(this.#read(delivery))
         else await this.#miss(delivery, delivery.gap)
@@ -227,18 +229,18 @@ export class Reading {
 
   #checkIdle(timer: ResettableTimer): void {
     const { clock } = this.#context
-    const { pulling } = this
+    const { fetchDriver } = this
     const idleAt = this.#handledAt + this.#idleMs
     // Run the puller first, because its own timer may be due at the same instant.
-    pulling.proceed()
+    fetchDriver.proceed()
     if (clock.now() < idleAt) timer.set(idleAt)
-    else if (pulling.puller.isBusy(clock.uptime())) timer.within(BUSY_MS)
+    else if (fetchDriver.scheduler.isBusy(clock.uptime())) timer.within(BUSY_MS)
     else {
       const doubt = this.#doubt
       if (doubt !== undefined) this.#context.reports.handleUnanswered(doubt)
-      pulling.puller.warnNow(clock.uptime())
-      pulling.proceed()
-      pulling.end()
+      fetchDriver.scheduler.warnNow(clock.uptime())
+      fetchDriver.proceed()
+      fetchDriver.end()
     }
   }
 
@@ -283,7 +285,7 @@ export class Reading {
 
       for (const batch of batches) {
         // This batch predates the start, so mark all lower numbers as finished, even those that no holder has.
-        if (isOlder(batch, delivery.arrivedAt, this.#seeking.startAt)) {
+        if (isOlder(batch, delivery.arrivedAt, this.#startPosition.startAt)) {
           for (const before of upTo(batch.first - 1)) finish(before, true)
         }
 
@@ -303,8 +305,8 @@ export class Reading {
         for (const [index, entry] of batch.entries.entries()) {
           if (clock.now() >= this.#yieldAt) await this.#yieldToEventLoop()
           // Stop if reading has ended, unless the handler already got these entries in bulk, so that they must be marked as finished.
-          if (this.pulling.hasEnded && inBulk === undefined) return true
-          if (inBulk === undefined && !this.pulling.counts(delivery)) return false
+          if (this.fetchDriver.hasEnded && inBulk === undefined) return true
+          if (inBulk === undefined && !this.fetchDriver.counts(delivery)) return false
 
           const number = batch.first + index
           if (rangeAt(remote.finished, number)) continue
@@ -357,13 +359,13 @@ export class Reading {
   ): boolean {
     const { name } = this.#context.links.self
     if (age === undefined || !batch.entries.some(({ to }) => to === name)) return false
-    if (isOlder(batch, arrivedAt, this.#seeking.startAt)) return false
+    if (isOlder(batch, arrivedAt, this.#startPosition.startAt)) return false
     return !age.markIfNew(remote.log.origin, epochRanges, batch, measuredAt)
   }
 
   #skip(to: string): void {
     this.#bookmark.handleSkip(to)
-    this.#context.authority.checkSkip(to)
+    this.#context.accessControl.checkSkip(to)
   }
 
   /** Whether the handler should get an entry, ignoring expiry. @param former the entries finished under the reader's former names. */
@@ -374,14 +376,14 @@ export class Reading {
     number: number,
     former: readonly Range[],
   ): boolean {
-    if (isOlder(batch, arrivedAt, this.#seeking.startAt)) return false
+    if (isOlder(batch, arrivedAt, this.#startPosition.startAt)) return false
     if (to === undefined) return !rangeAt(former, number)
-    const { links, authority } = this.#context
+    const { links, accessControl } = this.#context
     if (to === links.self.name || this.#isTail) return true
 
     // Only a peek gets the entries for others, because any other reader may carry them out.
     const isAudit = this.#showsRevoked && this.#file === undefined
-    return isAudit && authority.revokedAuthorOf(remote.log) !== undefined
+    return isAudit && accessControl.revokedAuthorOf(remote.log) !== undefined
   }
 
   /** Passes a whole delivery to a bulk handler. @returns the passed entries by number, or undefined for an ordinary handler. */
@@ -432,7 +434,7 @@ export class Reading {
     number: number,
     agedMs: number,
   ): FeedEntry | undefined {
-    const { reports, authority } = this.#context
+    const { reports, accessControl } = this.#context
     const { to, expiresMs } = entry
     const ageMs = age.isExact ? Math.round(age.ms + agedMs) : undefined
     if (expiresMs !== undefined && (ageMs === undefined || ageMs > expiresMs)) {
@@ -440,7 +442,7 @@ export class Reading {
       return undefined
     }
 
-    const revoked = authority.revokedAuthorOf(remote.log)
+    const revoked = accessControl.revokedAuthorOf(remote.log)
     if (revoked !== undefined && !this.#showsRevoked) {
       this.#withheld.add(revoked)
       return undefined

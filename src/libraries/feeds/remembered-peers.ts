@@ -7,7 +7,7 @@ import { Acks } from '../../../protocol/feeds/acks.ts'
 import type { Batch } from '../../../protocol/feeds/batch.ts'
 import { admit, ExpectedReaders, NO_ORIGIN } from '../../../protocol/feeds/expected-readers.ts'
 import type { Ack, Done, Have } from '../../../protocol/feeds/feeds.ts'
-import { Losses } from '../../../protocol/feeds/lost-entries.ts'
+import { LostEntries } from '../../../protocol/feeds/lost-entries.ts'
 import { rangeAt } from '../../../protocol/feeds/ranges.ts'
 import { matchesReader, readerKeyOf, splitReaderKey } from '../../../protocol/feeds/reader-ids.ts'
 import {
@@ -20,11 +20,11 @@ import {
 } from '../../../protocol/feeds/saved-state.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Lyre, ResettableTimer } from '../kit.ts'
-import type { Authority } from './access-control.ts'
+import type { FeedAccessControl } from './access-control.ts'
 import type { FeedBase } from './feed-base.ts'
 import type { FeedSettings } from './options.ts'
 import { keyOf, type Member } from './peer-links.ts'
-import type { Reports } from './problem-reports.ts'
+import type { FeedReports } from './problem-reports.ts'
 import { loadState } from './store/journal.ts'
 import type { Store } from './store/types.ts'
 
@@ -46,15 +46,15 @@ export interface SavedPeerStates {
 /** What one feed remembers of other nodes. */
 export class PeerStates {
   readonly acks: Acks
-  readonly losses: Losses
+  readonly lostEntries: LostEntries
   /** Called on a request to forget a reader, because the request may be about this node's own reader. */
   onForget: (nameOrId: string) => void = () => {}
   /** The acknowledgements of this node's reader, by ownKeyOf(). They are saved with the read position, not by this class. */
   readonly #own = new Map<string, Ack>()
   readonly #store: Store
   readonly #settings: FeedSettings
-  readonly #reports: Reports
-  readonly #authority: Authority
+  readonly #reports: FeedReports
+  readonly #accessControl: FeedAccessControl
   readonly #timer: ResettableTimer
   readonly #lyre: Lyre
   /** The folder's clock (`Store.time`) minus clock.now(). */
@@ -69,30 +69,34 @@ export class PeerStates {
   #saving: Promise<void> = Promise.resolve()
 
   /** @throws as loadState(). */
-  static async load(store: Store, feed: string, authority: Authority): Promise<SavedPeerStates> {
+  static async load(
+    store: Store,
+    feed: string,
+    accessControl: FeedAccessControl,
+  ): Promise<SavedPeerStates> {
     const peers = await loadState(store.journal('peers'), decodePeers, feed)
-    if (!authority.rights.hasDevices) return { peers, replaced: NONE_REPLACED }
+    if (!accessControl.rights.hasDevices) return { peers, replaced: NONE_REPLACED }
     const replaced = await loadState(store.journal('replaced'), decodeReplaced, feed)
     return { peers, replaced: replaced ?? NONE_REPLACED }
   }
 
   constructor(
-    context: Pick<FeedBase, 'scope' | 'store' | 'settings' | 'reports' | 'authority'>,
+    context: Pick<FeedBase, 'scope' | 'store' | 'settings' | 'reports' | 'accessControl'>,
     { peers: saved, replaced }: SavedPeerStates,
   ) {
-    const { hasDevices } = context.authority.rights
+    const { hasDevices } = context.accessControl.rights
     this.acks = new Acks((it) => this.#handleDrop(it), hasDevices ? deviceOf : undefined)
     this.#lyre = context.scope.lyre
     this.#store = context.store
     this.#settings = context.settings
     this.#reports = context.reports
-    this.#authority = context.authority
+    this.#accessControl = context.accessControl
     this.#timer = context.scope.timer(() => void this.save())
     this.#timeOffset = this.#store.time - this.#lyre.clock.now()
     const waitEndsAt = (saved?.waitEndsAt ?? NEVER) - this.#timeOffset
-    this.losses = new Losses(waitEndsAt, () => this.#saveLater(true))
-    for (const keeper of saved?.keepers ?? []) this.losses.handleKeeper(keeper)
-    for (const log of saved?.declarations ?? []) this.losses.handleLog(log)
+    this.lostEntries = new LostEntries(waitEndsAt, () => this.#saveLater(true))
+    for (const keeper of saved?.keepers ?? []) this.lostEntries.handleKeeper(keeper)
+    for (const log of saved?.declarations ?? []) this.lostEntries.handleLog(log)
     for (const ack of saved?.acks ?? []) this.acks.put(ack, false)
     this.#replaced = new Set(replaced.ids)
     this.#savedReplaced = replaced
@@ -129,13 +133,13 @@ export class PeerStates {
 
   handleHello({ uuid, key, isKeeper }: Member): void {
     if (!isKeeper) return
-    if (!this.#authority.isKeeper(uuid)) this.losses.handleExit(uuid)
-    else if (this.losses.handleKeeper(key, uuid)) this.#saveLater(true)
+    if (!this.#accessControl.isKeeper(uuid)) this.lostEntries.handleExit(uuid)
+    else if (this.lostEntries.handleKeeper(key, uuid)) this.#saveLater(true)
   }
 
   /** Records, on a keeper, the entries that are declared gone. @returns whether there were any. */
   handleHave({ logs }: Have): boolean {
-    const hasChanged = logs.filter((log) => this.losses.handleLog(log)).length > 0
+    const hasChanged = logs.filter((log) => this.lostEntries.handleLog(log)).length > 0
     if (hasChanged) this.#saveLater(false)
     return hasChanged
   }
@@ -157,7 +161,7 @@ export class PeerStates {
     if (isForgotten && reader === '') return this.forget(name)
     const isBare = origin !== NO_ORIGIN && ack.branchPositions.length === 0
     // From an acknowledgement for a former name, accept only that the reader is forgotten (feeds.md 9.5).
-    if (isForgotten && isBare && this.#authority.rights.isEnforced) {
+    if (isForgotten && isBare && this.#accessControl.rights.isEnforced) {
       return this.#retire(this.acks.of(origin).filter((it) => it.reader === reader))
     }
     const isHeld = origin === NO_ORIGIN || this.#store.logs().some((log) => log.origin === origin)
@@ -191,7 +195,7 @@ export class PeerStates {
    * @returns whether there were any.
    */
   retireRevoked(isEarlier: (ack: Ack) => boolean = () => true): boolean {
-    const { rights } = this.#authority
+    const { rights } = this.#accessControl
     const formers = [...rights.formers.values()].filter(({ id }) => !this.#replaced.has(id))
     if (formers.length === 0) return false
     for (const { id } of formers.filter(({ isReplaced }) => isReplaced)) {
@@ -229,7 +233,7 @@ export class PeerStates {
 
   async #write(): Promise<void> {
     this.#isChanged = false
-    const { keepers, declarations, waitEndsAt: at } = this.losses
+    const { keepers, declarations, waitEndsAt: at } = this.lostEntries
     const waitEndsAt = at === NEVER ? undefined : Math.max(0, Math.round(at + this.#timeOffset))
     const bytesMax = Math.min(SPARE_BYTES_MAX, this.#store.bytesMax / 16)
     const state = encodePeers({ keepers, declarations, acks: this.others, waitEndsAt }, bytesMax)
@@ -251,7 +255,7 @@ export class PeerStates {
 
   /** The state `replaced`, if it has a device or a folder that is not saved yet. */
   #unsavedReplaced(): SavedReplaced | undefined {
-    if (!this.#authority.rights.hasDevices) return undefined
+    if (!this.#accessControl.rights.hasDevices) return undefined
     const ids = [...this.#replaced]
     const folders = [...new Set(this.others.map(folderOf))].filter((folder) => folder !== '')
     const saved = new Set([...this.#savedReplaced.ids, ...this.#savedReplaced.folders])

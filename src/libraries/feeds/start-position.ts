@@ -12,7 +12,7 @@ import { GRACE_MS } from '../../../protocol/feeds/remote-log.ts'
 import type { NodeClock } from '../kit.ts'
 import type { ReadSettings } from './options.ts'
 
-interface SeekingContext {
+interface StartPositionContext {
   readonly bookmark: Bookmark
   readonly position: Position
   readonly age: PositionAge | undefined
@@ -20,7 +20,7 @@ interface SeekingContext {
 }
 
 /** Where one call of read() starts. */
-export class Seeking {
+export class StartPosition {
   /** The entry that the puller has to find. */
   sought: Sought | undefined
   /** The reader skips entries from before this uptime (feeds.md 4.9). */
@@ -34,7 +34,7 @@ export class Seeking {
 
   /** @param moved called when the bookmark has changed. */
   constructor(
-    { bookmark, position, age, clock }: SeekingContext,
+    { bookmark, position, age, clock }: StartPositionContext,
     from: ReadSettings['from'],
     moved: () => void,
   ) {

@@ -36,7 +36,7 @@ import {
   UsageError,
 } from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
-import { Machines } from './machine-registry.ts'
+import { MachineRegistry } from './machine-registry.ts'
 import { FileMetrics } from './metrics.ts'
 import { FileOutbox } from './outbox.ts'
 import type { Holder, Holding } from './served-version.ts'
@@ -71,7 +71,7 @@ export class FilesHub {
   readonly problems: PeerProblems
   readonly signatures: OfferSignatures
   readonly catalog = new VersionCatalog(() => this.signatures.isEnforced)
-  readonly machines = new Machines()
+  readonly machines = new MachineRegistry()
   /** The write records of fetches with the option `memory`, keyed by the path that each record file would have. */
   readonly records = new RecentMap<string, string>(RECORDS_MAX)
   readonly #scope: Scope

@@ -22,7 +22,7 @@ export interface MachineRecord {
 }
 
 /** The machines that one node knows. */
-export class Machines {
+export class MachineRegistry {
   readonly #records = new Map<string, MachineRecord>()
 
   /** @returns the record that was set or removed, or undefined if the live value is not that of a machine. */

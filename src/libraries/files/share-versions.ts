@@ -13,7 +13,7 @@ import {
 } from '../kit.ts'
 import { titleOf } from './display-names.ts'
 import type { FileStore } from './file-store.ts'
-import { type Reading, type ReadOptions, type Snapshot, Sources } from './source-reader.ts'
+import { type Reading, type ReadOptions, type Snapshot, SourceReader } from './source-reader.ts'
 import { type Listing, leaveOut, type SourceEntry, type SourceTree } from './source-tree.ts'
 import { SourceEvents } from './source-watcher.ts'
 
@@ -46,7 +46,7 @@ export class ShareVersions {
   readonly #clock: NodeClock
   readonly #timer: ResettableTimer
   readonly #tree: SourceTree
-  readonly #sources: Sources
+  readonly #sourceReader: SourceReader
   readonly #events: SourceEvents
   readonly #handlers: VersionHandlers
   readonly #changes = new ChangeDebouncer()
@@ -72,7 +72,7 @@ export class ShareVersions {
     this.#timer = scope.timer(() => void this.#step())
     this.#tree = tree
     this.#handlers = handlers
-    this.#sources = new Sources(store)
+    this.#sourceReader = new SourceReader(store)
     this.#events = new SourceEvents(store, tree, () => {
       this.#isTouched = true
       this.#plan()
@@ -92,7 +92,7 @@ export class ShareVersions {
   async first(options: ReadOptions): Promise<Snapshot> {
     for (let attempt = 1; ; attempt++) {
       this.#seen = await this.#scan(options.signal)
-      const reading = await this.#sources.read(this.#seen, options)
+      const reading = await this.#sourceReader.read(this.#seen, options)
       for (const { name, bytes } of reading.changed) {
         this.#changes.handleChange(name, '', this.#clock.now())
         this.#changes.handleSizes(name, bytes, bytes)
@@ -207,7 +207,7 @@ export class ShareVersions {
       throw failure
     }
 
-    const reading = await this.#sources.read(stable, { signal })
+    const reading = await this.#sourceReader.read(stable, { signal })
     const now = this.#clock.now()
     if (reading.changed.length > 0 && !this.#changes.isOverdue(now)) {
       for (const { name } of reading.changed) this.#changes.handleChange(name, '', now)
@@ -227,7 +227,7 @@ export class ShareVersions {
     const entries = reading.entries.map((entry) =>
       changed.has(entry.name) ? (stable.get(entry.name) ?? entry) : entry,
     )
-    return this.#sources.describe({ ...reading, entries })
+    return this.#sourceReader.describe({ ...reading, entries })
   }
 
   /** @param isQuick whether to skip the stat of files that had no watch event. */

@@ -88,7 +88,7 @@ export interface Snapshot {
 export class EmptyShareError extends UsageError {}
 
 /** Reads and hashes shared files, and caches the hashes of unchanged ones. */
-export class Sources {
+export class SourceReader {
   readonly #store: FileStore
   /** The results of the last read(), by keyOf(). */
   #reads = new Map<string, Read>()

@@ -81,8 +81,8 @@ export class Campaign implements RoleContender {
   }
 
   /** The members of the role may have changed. */
-  handleOutlook(): void {
-    this.#machine.handleOutlook(this.#role.outlook)
+  handleConstraints(): void {
+    this.#machine.handleConstraints(this.#role.constraints)
     this.#drain()
   }
 
@@ -204,7 +204,7 @@ export class Campaign implements RoleContender {
   }
 
   #handleTimeout(): void {
-    this.#machine.handleOutlook(this.#role.outlook)
+    this.#machine.handleConstraints(this.#role.constraints)
     this.#machine.handleTimeout(this.#clock.uptime())
     this.#drain()
   }

@@ -1,7 +1,7 @@
 // Notices a role that stays without a leader although it has contenders and enough voters.
 
 import { NEVER } from '../../../protocol/base/time.ts'
-import type { Outlook } from '../../../protocol/leaders/election-constraints.ts'
+import type { ElectionConstraints } from '../../../protocol/leaders/election-constraints.ts'
 import { type ElectionConfig, majorityOf, TERM_MAX } from '../../../protocol/leaders/leaders.ts'
 import type { Census, Member } from '../../../protocol/leaders/members.ts'
 import type { Scope } from '../kit.ts'
@@ -14,7 +14,7 @@ const MEETING_MS = 10_000
 
 /** The possible reasons why a role has no leader, as this node sees them. */
 export interface Obstacles {
-  readonly outlook: Outlook
+  readonly constraints: ElectionConstraints
   /** A term that some node has published, and that is ignored because it is too far above the known term. */
   readonly ignored: NamedTerm | undefined
   /** Whether the work of a lost term still runs on this node. */
@@ -24,7 +24,7 @@ export interface Obstacles {
 }
 
 /** The problem `no-leader` of one role. */
-export class Vacancy {
+export class NoLeaderDetector {
   readonly #scope: Scope
   readonly #role: string
   readonly #config: ElectionConfig
@@ -61,7 +61,7 @@ export class Vacancy {
     this.#scope.raise('no-leader', text, { subject: this.#role, quietMs: NEVER })
   }
 
-  #causeOf({ outlook, ignored, isOverdue, awaitedLeaseMs }: Obstacles): string {
+  #causeOf({ constraints, ignored, isOverdue, awaitedLeaseMs }: Obstacles): string {
     const { name } = this.#scope.lyre
     if (isOverdue) {
       return `the work of its last term still runs on ${name}: end the work when its signal is aborted, or restart the program`
@@ -69,8 +69,8 @@ export class Vacancy {
     if (awaitedLeaseMs !== undefined) {
       return `${name} had a lease of ${awaitedLeaseMs} ms before its start, and votes only after that time: wait, because a restart begins it again`
     }
-    if (outlook.isBarred) return 'nodes with other options come first: give all nodes the same'
-    if (outlook.term >= TERM_MAX) return 'its terms are used up: give the role a new name'
+    if (constraints.isBarred) return 'nodes with other options come first: give all nodes the same'
+    if (constraints.term >= TERM_MAX) return 'its terms are used up: give the role a new name'
     if (ignored !== undefined) {
       return `no election succeeds, and ${ignored.name} names a term that is too high: check that node, and start all voters`
     }

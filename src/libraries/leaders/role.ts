@@ -6,9 +6,9 @@ import { NO_BYTES, type Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import type { ContenderEffect } from '../../../protocol/leaders/contender.ts'
 import {
+  ConstraintTracker,
   canShareRole,
-  type Outlook,
-  OutlookTracker,
+  type ElectionConstraints,
 } from '../../../protocol/leaders/election-constraints.ts'
 import {
   decodeLeaderMessage,
@@ -32,8 +32,8 @@ import {
 } from '../kit.ts'
 import { Eligibility } from './eligibility.ts'
 import { type MemberTable, memberTableOf } from './member-table.ts'
-import { Vacancy } from './no-leader-detector.ts'
-import { Voting } from './voter-driver.ts'
+import { NoLeaderDetector } from './no-leader-detector.ts'
+import { VoterDriver } from './voter-driver.ts'
 import { RoleWarnings } from './warnings.ts'
 
 const CHECK_MS = 3_000
@@ -46,8 +46,8 @@ export interface RoleContender {
   /** Whether the work of a lost term still runs. */
   readonly isOverdue: boolean
   handleMessage(from: Sender, message: LeaderMessage): void
-  /** `outlook` may have changed. */
-  handleOutlook(): void
+  /** `constraints` may have changed. */
+  handleConstraints(): void
 }
 
 /** A node's roles by name. A closed role stays in the map until its voter has finished writing to disk. */
@@ -64,10 +64,10 @@ export class Role {
   readonly #eligibility: Eligibility
   /** Resolves when the previous voter of the role no longer writes. */
   readonly #after: Promise<void> | undefined
-  readonly #outlookTracker: OutlookTracker
-  readonly #vacancy: Vacancy
+  readonly #constraintTracker: ConstraintTracker
+  readonly #noLeaderDetector: NoLeaderDetector
   /** This node's voter. Kept even if the node loses the right to vote, so that its last promise to a leader still holds. */
-  #voting: Voting | undefined
+  #voterDriver: VoterDriver | undefined
   #census: Census
   /** The term in its published status. */
   #publishedTerm = 0
@@ -103,8 +103,8 @@ export class Role {
     this.#memberTable = memberTableOf(lyre)
     this.#eligibility = new Eligibility(scope, name, config)
     this.#after = after
-    this.#outlookTracker = new OutlookTracker(config)
-    this.#vacancy = new Vacancy(scope, name, config)
+    this.#constraintTracker = new ConstraintTracker(config)
+    this.#noLeaderDetector = new NoLeaderDetector(scope, name, config)
 
     scope.own(() => this.#memberTable.publish(name, undefined))
     this.#channel = scope.channel(ROLE_PREFIX + name)
@@ -117,16 +117,16 @@ export class Role {
     const check = scope.timer(() => {
       check.within(CHECK_MS)
       this.#eligibility.check()
-      const { outlook } = this
+      const { constraints } = this
       const ignored = this.#memberTable
         .terms(name)
-        .find(({ term }) => !isInReach(term, outlook.term))
-      warnings.check(this.#census, this.#voting?.isStarting === true, ignored)
-      this.#vacancy.check(CHECK_MS, {
-        outlook,
+        .find(({ term }) => !isInReach(term, constraints.term))
+      warnings.check(this.#census, this.#voterDriver?.isStarting === true, ignored)
+      this.#noLeaderDetector.check(CHECK_MS, {
+        constraints,
         ignored,
         isOverdue: this.#contender?.isOverdue === true,
-        awaitedLeaseMs: this.#voting?.awaitedLeaseMs,
+        awaitedLeaseMs: this.#voterDriver?.awaitedLeaseMs,
       })
     })
     check.within(CHECK_MS)
@@ -135,8 +135,8 @@ export class Role {
 
     const recount = () => {
       this.#census = this.#count()
-      if (this.outlook.term > this.#publishedTerm) this.publish()
-      else this.#contender?.handleOutlook()
+      if (this.constraints.term > this.#publishedTerm) this.publish()
+      else this.#contender?.handleConstraints()
     }
     scope.own(this.#memberTable.watch(name, recount))
     scope.own(
@@ -148,10 +148,12 @@ export class Role {
   }
 
   /** The current constraints on this node's contender. */
-  get outlook(): Outlook {
-    const outlook = this.#outlookTracker.outlookAt(this.#scope.lyre.clock.uptime())
+  get constraints(): ElectionConstraints {
+    const constraints = this.#constraintTracker.constraintsAt(this.#scope.lyre.clock.uptime())
     // Treat a missing right to lead like a rival leader: it ends the lease and bars new terms.
-    return this.#eligibility.mayLead ? outlook : { ...outlook, isBarred: true, hasRival: true }
+    return this.#eligibility.mayLead
+      ? constraints
+      : { ...constraints, isBarred: true, hasRival: true }
   }
 
   /** Routes the role's messages to a contender. @returns a function that detaches it. @throws UsageError if one is already attached. */
@@ -183,18 +185,18 @@ export class Role {
   /** Publishes this node's status in the role as a live value. */
   publish(): void {
     if (this.#scope.isClosed) return
-    const votes = this.#voting?.isAble === true && this.#eligibility.mayVote
+    const votes = this.#voterDriver?.isAble === true && this.#eligibility.mayVote
     const contends = this.#contender !== undefined
     const leads = this.#contender?.leads ?? 0
-    this.#outlookTracker.handleOwnTerm(this.#voting?.term ?? 0)
-    const { term } = this.outlook
+    this.#constraintTracker.handleOwnTerm(this.#voterDriver?.term ?? 0)
+    const { term } = this.constraints
     this.#publishedTerm = term
     this.#memberTable.publish(this.name, { ...this.config, votes, contends, leads, term })
   }
 
   /** Keeps this node voting after its own work has ended, until `signal` is aborted or the node stops. Other nodes may need its vote. */
   linger(signal: AbortSignal | undefined): void {
-    if (this.#voting === undefined || this.#scope.lyre.state !== 'started') return
+    if (this.#voterDriver === undefined || this.#scope.lyre.state !== 'started') return
     this.#lingering?.close()
     this.#lingering = new Scope(this.#scope.lyre, signal)
     this.#addUser(this.#lingering)
@@ -203,10 +205,10 @@ export class Role {
   #followList(): void {
     const { name, config } = this
     this.#eligibility.check()
-    if (this.#voting !== undefined || !this.#eligibility.mayVote) return
+    if (this.#voterDriver !== undefined || !this.#eligibility.mayVote) return
     const send = (to: Uuid, message: LeaderMessage): void => this.#send(to, message)
     const role = { name, leaseMs: config.leaseMs, send, changed: () => this.publish() }
-    this.#voting = new Voting(this.#scope, role, this.#after)
+    this.#voterDriver = new VoterDriver(this.#scope, role, this.#after)
   }
 
   #addUser(user: Scope): void {
@@ -238,22 +240,23 @@ export class Role {
   #deliver(from: Sender, message: LeaderMessage): void {
     const { doubled } = this.#census
     const isAnswer = ['state', 'grant', 'refuse'].includes(message.type)
-    const { term, isBarred } = this.outlook
+    const { term, isBarred } = this.constraints
     // Do not vote while elections are barred here: a new contender may not yet have met the nodes whose election configuration differs.
     const isPremature = isBarred && (message.type === 'probe' || message.type === 'ask')
     const mayAnswer = this.#eligibility.mayVote && !doubled.includes(this.#scope.lyre.name)
     if ((mayAnswer && !isPremature) || message.type === 'release') {
-      this.#voting?.handleMessage(from.uuid, message, term)
+      this.#voterDriver?.handleMessage(from.uuid, message, term)
     }
     if (!(isAnswer && doubled.includes(from.name))) this.#contender?.handleMessage(from, message)
   }
 
   #count(): Census {
     const members = this.#memberTable.members(this.name)
-    this.#outlookTracker.handleMembers(members, this.#scope.lyre.clock.uptime())
-    for (const { term } of this.#memberTable.terms(this.name)) this.#outlookTracker.handleTerm(term)
+    this.#constraintTracker.handleMembers(members, this.#scope.lyre.clock.uptime())
+    for (const { term } of this.#memberTable.terms(this.name))
+      this.#constraintTracker.handleTerm(term)
     const census = takeCensus(this.config, members)
-    this.#vacancy.handleMembers(members, census)
+    this.#noLeaderDetector.handleMembers(members, census)
     return census
   }
 

@@ -21,7 +21,7 @@ export interface VotingRole {
 }
 
 /** The voter of one role, until the scope of the role closes. */
-export class Voting {
+export class VoterDriver {
   readonly #scope: Scope
   readonly #role: VotingRole
   readonly #retry: ResettableTimer

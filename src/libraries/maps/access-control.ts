@@ -9,7 +9,7 @@ import { type Actor, type Lyre, Rights, type Signed } from '../kit.ts'
 const LABEL = 'MAP'
 
 /** The access control of one map. */
-export class Authority implements EntryChecker {
+export class MapAccessControl implements EntryChecker {
   readonly rights: Rights
   readonly #name: string
   readonly #hash: Hash

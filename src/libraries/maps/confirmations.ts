@@ -6,7 +6,7 @@ import type { Replica } from '../../../protocol/maps/replica.ts'
 import type { ResettableTimer, Waiters, WaitLimits } from '../kit.ts'
 import type { MapContext } from './context.ts'
 import { MapTimeoutError } from './errors.ts'
-import type { Exchange } from './replica-driver.ts'
+import type { ReplicaDriver } from './replica-driver.ts'
 
 /** A holder that could not confirm, or whose answer was lost, is asked again after this time. */
 const AGAIN_MS = 2_000
@@ -29,16 +29,16 @@ interface Round {
 export class MapConfirmations {
   readonly #context: MapContext
   readonly #replica: Replica
-  readonly #exchange: Exchange
+  readonly #driver: ReplicaDriver
   readonly #waiters: Waiters
   readonly #timer: ResettableTimer
   readonly #rounds = new Set<Round>()
   #number = 0
 
-  constructor(context: MapContext, replica: Replica, exchange: Exchange, waiters: Waiters) {
+  constructor(context: MapContext, replica: Replica, driver: ReplicaDriver, waiters: Waiters) {
     this.#context = context
     this.#replica = replica
-    this.#exchange = exchange
+    this.#driver = driver
     this.#waiters = waiters
     this.#timer = context.scope.timer(() => {
       for (const round of this.#rounds) {
@@ -108,9 +108,8 @@ export class MapConfirmations {
   /** Fetches the stranded entries of the present holders. */
   async review(limits: WaitLimits): Promise<void> {
     const asked = this.#holders()
-    this.#exchange.run((now) => this.#replica.review(now))
-    const missing = () =>
-      asked.filter(({ partner }) => partner.isUnderReview).map(({ name }) => name)
+    this.#driver.run((now) => this.#replica.review(now))
+    const missing = () => asked.filter(({ peer }) => peer.isUnderReview).map(({ name }) => name)
     await this.#waiters.wait(limits, {
       poll: () => missing().length === 0 || undefined,
       late: () => this.#late('sent the entries of', limits, missing()),
@@ -121,22 +120,20 @@ export class MapConfirmations {
   ask(): void {
     if (this.#rounds.size === 0) return
     // Ask the holder with the latest confirmation first, so that a holder with a full disk delays only one write.
-    const holders = this.#holders().sort(
-      (one, other) => other.partner.confirmed - one.partner.confirmed,
-    )
+    const holders = this.#holders().sort((one, other) => other.peer.confirmed - one.peer.confirmed)
     const due = new Set<Uuid>()
     for (const { number, names, asked, isSlow } of this.#rounds) {
-      const open = holders.filter(({ partner, name }) => {
-        return partner.confirmed < number && (names?.has(name) ?? true)
+      const open = holders.filter(({ peer, name }) => {
+        return peer.confirmed < number && (names?.has(name) ?? true)
       })
-      for (const { partner } of names === undefined && !isSlow ? open.slice(0, 1) : open) {
-        if (!asked.has(partner.uuid)) due.add(partner.uuid)
-        asked.add(partner.uuid)
+      for (const { peer } of names === undefined && !isSlow ? open.slice(0, 1) : open) {
+        if (!asked.has(peer.uuid)) due.add(peer.uuid)
+        asked.add(peer.uuid)
       }
     }
     this.#timer.within(AGAIN_MS)
     if (due.size === 0) return
-    this.#exchange.run(() => {
+    this.#driver.run(() => {
       for (const uuid of due) this.#replica.ask(uuid, this.#number)
     })
   }
@@ -149,8 +146,8 @@ export class MapConfirmations {
   }
 
   #holders() {
-    return this.#replica.holders().map((partner) => {
-      return { partner, name: this.#exchange.nameOf(partner.uuid) }
+    return this.#replica.holders().map((peer) => {
+      return { peer, name: this.#driver.nameOf(peer.uuid) }
     })
   }
 
@@ -162,8 +159,8 @@ export class MapConfirmations {
   /** The names that have yet to confirm. If several present nodes share a name, as clones do, all of them must confirm. */
   #missingOf({ number, names, confirmed }: Round): string[] {
     const behind = new Set<string>()
-    for (const { partner, name } of this.#holders()) {
-      if (partner.confirmed >= number) confirmed.add(name)
+    for (const { peer, name } of this.#holders()) {
+      if (peer.confirmed >= number) confirmed.add(name)
       else behind.add(name)
     }
     return [...(names ?? behind)].filter((name) => behind.has(name) || !confirmed.has(name)).sort()

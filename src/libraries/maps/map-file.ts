@@ -8,7 +8,7 @@ import {
   encodeSeal,
   fileNameOf,
   isLaterFileOf,
-  Log,
+  ParsedMapFile,
   type Reading,
 } from '../../../protocol/maps/file-format.ts'
 import { closeAfter, codeOf, isMissing, type Lyre, saveFile, UsageError } from '../kit.ts'
@@ -55,7 +55,10 @@ export class MapFile {
    * @returns undefined if there is no file.
    * @throws UsageError if a later Lyre wrote the file; any read error, because a new file would otherwise replace the unreadable one.
    */
-  async read(hash: Hash, claim: (folder: string) => Promise<void>): Promise<Log | undefined> {
+  async read(
+    hash: Hash,
+    claim: (folder: string) => Promise<void>,
+  ): Promise<ParsedMapFile | undefined> {
     const { disk } = this.#lyre
     const folder = await this.#lyre.stateFolder(FOLDER).catch((error: unknown) => {
       // A full or read-only disk cannot make the folder, so there is no file.
@@ -74,7 +77,7 @@ export class MapFile {
     const path = disk.path.join(folder, this.#name)
     const bytes = await disk.readFile(path)
     this.#end = { path, bytes: bytes.length }
-    return new Log(hash, this.#name, bytes)
+    return new ParsedMapFile(hash, this.#name, bytes)
   }
 
   /** Marks the file as torn or damaged, so the next save() replaces it or, if the disk is too full, overwrites the bad tail. */

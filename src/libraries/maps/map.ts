@@ -7,9 +7,9 @@ import { Replica } from '../../../protocol/maps/replica.ts'
 import type { Synced } from '../../../protocol/peers/member-sync.ts'
 import {
   awaitAnswers,
+  ClosableEmitter,
   doubtOf,
   noteWork,
-  Opened,
   onAbort,
   ResettableTimer,
   refuseUnknownOptions,
@@ -24,8 +24,8 @@ import type { MapContext } from './context.ts'
 import { groupOfMap, peersOf } from './list.ts'
 import type { MapFile } from './map-file.ts'
 import { checkKey, checkPattern, limitsOf, type MapSettings, nodesOf } from './options.ts'
-import { Checks } from './remote-validation.ts'
-import { Exchange } from './replica-driver.ts'
+import { RemoteValidation } from './remote-validation.ts'
+import { ReplicaDriver } from './replica-driver.ts'
 import type {
   MapCheck,
   MapEntry,
@@ -44,18 +44,18 @@ import { Writes } from './writes.ts'
 /** How long this node may be ahead of all holders before that is reported. Holders send several STATE messages in this time. */
 const AHEAD_MS = 10_000
 
-export class OpenMap extends Opened<MapEvents> implements SharedMap {
+export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
   readonly name: string
   readonly #context: MapContext
   readonly #settings: MapSettings
   readonly #replica: Replica
-  readonly #exchange: Exchange
+  readonly #driver: ReplicaDriver
   readonly #waiters: Waiters
   readonly #confirmations: MapConfirmations
   readonly #writes: Writes
   readonly #view: View
   readonly #edits: Edits
-  readonly #checks: Checks
+  readonly #remoteValidation: RemoteValidation
   /** The conflicts found while opening, as [winner, loser]. open() emits them at its end, and sets this to undefined. */
   #early: (readonly [Entry, Entry])[] | undefined = []
   /** Whether this node has had entries for a while that no present holder has. */
@@ -77,7 +77,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
     const view = new View(context, settings)
     const options = { isHolder, findMs, peerCount, random, objectTo: view.objectTo.bind(view) }
     const replica = new Replica(table, options, clock.now())
-    const exchange = new Exchange(context, replica, {
+    const driver = new ReplicaDriver(context, replica, {
       event: (event, from) => this.#handleEvent(event, from),
       settled: () => this.#handleSettled(),
     })
@@ -86,16 +86,16 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
     // Schedule an empty callback, because the simulator resumes code that awaits a promise only after a clock callback.
     const woke = () => lyre.clock.defer(() => {})
     this.#waiters = new Waiters({ now: () => lyre.clock.now(), timer }, woke)
-    const confirmations = new MapConfirmations(context, replica, exchange, this.#waiters)
+    const confirmations = new MapConfirmations(context, replica, driver, this.#waiters)
 
     this.#aheadTimer = scope.timer(() => this.#setAhead(true))
     this.#replica = replica
-    this.#exchange = exchange
+    this.#driver = driver
     this.#confirmations = confirmations
-    this.#writes = new Writes(context, { replica, exchange, confirmations, file })
+    this.#writes = new Writes(context, { replica, driver, confirmations, file })
     this.#view = view
     this.#edits = new Edits(context, view, settings.validators)
-    this.#checks = new Checks(replica, exchange, this.#waiters)
+    this.#remoteValidation = new RemoteValidation(replica, driver, this.#waiters)
 
     scope.own(() => {
       this.#waiters.reject(`the map ${name} was closed before other nodes answered`)
@@ -107,7 +107,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
   /** Resolves when the map has caught up, or has found no other holder. */
   async open(): Promise<void> {
     const { scope } = this.#context
-    this.#exchange.start()
+    this.#driver.start()
     const limits = { signal: scope.signal, timeoutMs: NEVER }
     const poll = () => this.#replica.isOpen || undefined
     // The first flush fsyncs what a killed process may have left in the page cache.
@@ -130,7 +130,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
     if (this.#settings.findMs !== undefined) return undefined
     const { lyre, signal } = this.#context.scope
     const synced = await awaitAnswers(lyre, groupOfMap(this.name), signal)
-    if (synced !== undefined) this.#exchange.run((now) => this.#replica.handleSearched(now))
+    if (synced !== undefined) this.#driver.run((now) => this.#replica.handleSearched(now))
     return synced
   }
 
@@ -204,7 +204,7 @@ export class OpenMap extends Opened<MapEvents> implements SharedMap {
     })
     if (proposals.length === 0) return { refusals: [], unknown: [] }
     this.#writes.checkRoom(proposals.map(({ key }) => key))
-    return await this.#checks.run(proposals, limitsOf(options))
+    return await this.#remoteValidation.run(proposals, limitsOf(options))
   }
 
   delete(key: string): Promise<void> {

@@ -4,9 +4,9 @@
 import { toHex, utf8 } from '../../../protocol/base/bytes.ts'
 import { folderNameOf } from '../../../protocol/feeds/storage.ts'
 import { type Entry, type Hash, outranks } from '../../../protocol/maps/entry.ts'
-import { fileNameOf, Log } from '../../../protocol/maps/file-format.ts'
+import { fileNameOf, ParsedMapFile } from '../../../protocol/maps/file-format.ts'
 import { type Disk, isMissing, type Lyre, Rights, type Scope, saveFile } from '../kit.ts'
-import type { Reports } from './problem-reports.ts'
+import type { MapReports } from './problem-reports.ts'
 
 /** How often the node checks for quarantined files, because a command in another process may adopt or drop them. */
 const POLL_MS = 10_000
@@ -22,7 +22,7 @@ interface Label {
 }
 
 /** The files of one map in the folder of all maps. */
-export class MapFolder {
+export class NetworkQuarantine {
   readonly #disk: Disk
   readonly #hash: Hash
   readonly #path: string
@@ -38,7 +38,7 @@ export class MapFolder {
   }
 
   /** Labels the map's file, or quarantines a foreign one. Call it before reading. @throws the disk's error if quarantining fails. */
-  async claim(scope: Scope, reports: Reports): Promise<void> {
+  async claim(scope: Scope, reports: MapReports): Promise<void> {
     const { lyre } = scope
     const [stored, { security }] = [await this.#readLabel(), lyre.diagnostics()]
     if (security === null) {
@@ -98,7 +98,7 @@ export class MapFolder {
     if (returning !== undefined) await disk.rename(this.#at(returning), this.#at(own))
   }
 
-  async #followHeld(scope: Scope, reports: Reports): Promise<void> {
+  async #followHeld(scope: Scope, reports: MapReports): Promise<void> {
     const isHeld = (await this.#heldFiles()).length > 0
     reports.handleHeld(isHeld ? this.#disk.path.dirname(this.#path) : undefined)
     if (!isHeld) return
@@ -134,8 +134,12 @@ export class MapFolder {
     }
   }
 
-  async #logOf(file: string): Promise<Log> {
-    return new Log(this.#hash, fileNameOf(this.#map), await this.#disk.readFile(this.#at(file)))
+  async #logOf(file: string): Promise<ParsedMapFile> {
+    return new ParsedMapFile(
+      this.#hash,
+      fileNameOf(this.#map),
+      await this.#disk.readFile(this.#at(file)),
+    )
   }
 
   #at(file: string): string {

@@ -2,18 +2,18 @@
 
 import { toHex } from '../../../protocol/base/bytes.ts'
 import { type Hash, RUN_BYTES } from '../../../protocol/maps/entry.ts'
-import { Table } from '../../../protocol/maps/entry-table.ts'
+import { EntryTable } from '../../../protocol/maps/entry-table.ts'
 import { PendingWrites } from '../../../protocol/maps/pending-writes.ts'
 import { type Lyre, onAbort, pause, perNode, Scope, UsageError } from '../kit.ts'
-import { Authority } from './access-control.ts'
+import { MapAccessControl } from './access-control.ts'
 import { MapClock } from './clock.ts'
 import { describeMap } from './description.ts'
 import { EarlyChannel } from './early-channel.ts'
 import { OpenMap } from './map.ts'
 import { MapFile } from './map-file.ts'
-import { MapFolder } from './network-quarantine.ts'
+import { NetworkQuarantine } from './network-quarantine.ts'
 import { type MapSettings, settingsOf } from './options.ts'
-import { Reports } from './problem-reports.ts'
+import { MapReports } from './problem-reports.ts'
 import type { MapOptions, SharedMap } from './types.ts'
 
 /** Loading yields to the event loop after this many records, so that the node keeps answering its peers. */
@@ -76,12 +76,12 @@ async function load(
   settings: MapSettings,
 ): Promise<OpenMap> {
   const { lyre } = scope
-  const reports = new Reports(scope, name)
+  const reports = new MapReports(scope, name)
   const earlyChannel = new EarlyChannel(scope, name)
 
   const file = settings.isHolder ? new MapFile(lyre, name) : undefined
   const claim = (path: string): Promise<void> =>
-    new MapFolder(lyre.disk, hash, path, name).claim(scope, reports)
+    new NetworkQuarantine(lyre.disk, hash, path, name).claim(scope, reports)
   const log = file && (await reports.watchDisk().watch(file.read(hash, claim)))
   scope.signal.throwIfAborted()
   for (let count = 1; log?.advance(); count++) {
@@ -89,9 +89,9 @@ async function load(
   }
   if (log?.isWhole === false) file?.abandon(log.tailBytes)
 
-  const authority = new Authority(lyre, name, hash)
+  const accessControl = new MapAccessControl(lyre, name, hash)
   const clock = new MapClock(lyre.clock, log?.reading)
-  const table = new Table(hash, authority)
+  const table = new EntryTable(hash, accessControl)
   const now = clock.now()
   for (const [index, entry] of (log?.entries ?? []).entries()) {
     table.restore(entry, now)
@@ -100,9 +100,9 @@ async function load(
   if (log !== undefined && log.damageCount > 0) reports.handleDamage(log.damageCount)
 
   const run = toHex(lyre.randomBytes(RUN_BYTES))
-  const pendingWrites = new PendingWrites(table, run, (digest) => authority.sign(digest))
+  const pendingWrites = new PendingWrites(table, run, (digest) => accessControl.sign(digest))
   return new OpenMap(
-    { scope, name, table, pendingWrites, clock, authority, reports, earlyChannel },
+    { scope, name, table, pendingWrites, clock, accessControl, reports, earlyChannel },
     settings,
     file,
   )

@@ -12,7 +12,7 @@ export const LIMITS = {
   bytes: `${TOTAL_BYTES_MAX / 2 ** 20} MiB of values: delete some`,
 } as const
 
-export class Reports {
+export class MapReports {
   readonly #scope: Scope
   readonly #name: string
   /** The keys whose values fail their validators. */

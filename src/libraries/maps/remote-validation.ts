@@ -6,19 +6,19 @@ import { piecesOf } from '../../../protocol/maps/merkle-sync.ts'
 import type { Replica } from '../../../protocol/maps/replica.ts'
 import { SerialQueue, type Waiters, type WaitLimits } from '../kit.ts'
 import { MapTimeoutError } from './errors.ts'
-import type { Exchange } from './replica-driver.ts'
+import type { ReplicaDriver } from './replica-driver.ts'
 import type { MapCheck, MapRefusal } from './types.ts'
 
-export class Checks {
+export class RemoteValidation {
   readonly #replica: Replica
-  readonly #exchange: Exchange
+  readonly #driver: ReplicaDriver
   readonly #waiters: Waiters
   /** Checks run one at a time, because only the latest verdict of each holder is stored. */
   readonly #jobs = new SerialQueue()
 
-  constructor(replica: Replica, exchange: Exchange, waiters: Waiters) {
+  constructor(replica: Replica, driver: ReplicaDriver, waiters: Waiters) {
     this.#replica = replica
-    this.#exchange = exchange
+    this.#driver = driver
     this.#waiters = waiters
   }
 
@@ -26,25 +26,25 @@ export class Checks {
   run(proposals: readonly Proposal[], limits: WaitLimits): Promise<MapCheck> {
     return this.#jobs.take(async () => {
       const replica = this.#replica
-      const holders = replica.holders().map((partner) => {
-        return { partner, node: this.#exchange.nameOf(partner.uuid) }
+      const holders = replica.holders().map((peer) => {
+        return { peer, node: this.#driver.nameOf(peer.uuid) }
       })
 
-      let asked = holders.flatMap(({ partner }) => (partner.canCheck ? partner : []))
+      let asked = holders.flatMap(({ peer }) => (peer.canCheck ? peer : []))
       for (const piece of piecesOf(proposals, ({ key, data }) => key.length + data.length)) {
         const uuids = asked.map(({ uuid }) => uuid)
-        this.#exchange.run(() => replica.propose(uuids, piece))
+        this.#driver.run(() => replica.propose(uuids, piece))
         await this.#waitUntil(limits, () =>
           replica.holders().every((one) => one.verdict !== 'pending' || !uuids.includes(one.uuid)),
         )
         asked = asked.filter(({ verdict }) => verdict === 'accepted')
       }
 
-      const refusals = holders.flatMap(({ partner: { verdict }, node }): MapRefusal[] =>
+      const refusals = holders.flatMap(({ peer: { verdict }, node }): MapRefusal[] =>
         typeof verdict === 'object' ? [{ node, ...verdict }] : [],
       )
-      const unknown = holders.flatMap(({ partner, node }) =>
-        !partner.canCheck || partner.verdict === 'pending' ? node : [],
+      const unknown = holders.flatMap(({ peer, node }) =>
+        !peer.canCheck || peer.verdict === 'pending' ? node : [],
       )
       refusals.sort((one, other) => (one.node < other.node ? -1 : 1))
       return { refusals, unknown: unknown.sort() }

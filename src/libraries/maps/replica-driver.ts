@@ -11,24 +11,24 @@ import type { MapContext } from './context.ts'
 /** The longest timer delay. It is capped because timers pause while the machine sleeps, and cannot wait for months. */
 const SLEEP_MAX_MS = 60_000
 
-export interface ExchangeHandlers {
+export interface ReplicaDriverHandlers {
   /** Called for each event of the table. @param from the name of the peer whose message caused the event. */
   readonly event: (event: TableEvent, from: string | undefined) => void
   /** Called after each input to the replica, whose state may have changed. */
   readonly settled: () => void
 }
 
-export class Exchange {
+export class ReplicaDriver {
   readonly #context: MapContext
   readonly #replica: Replica
-  readonly #handlers: ExchangeHandlers
+  readonly #handlers: ReplicaDriverHandlers
   readonly #channel: Channel
   readonly #timer: ResettableTimer
   readonly #slow: SlowPeers
   readonly #progress: StallDetector
   #isBehind = false
 
-  constructor(context: MapContext, replica: Replica, handlers: ExchangeHandlers) {
+  constructor(context: MapContext, replica: Replica, handlers: ReplicaDriverHandlers) {
     const { scope, earlyChannel, reports } = context
     this.#context = context
     this.#replica = replica
@@ -40,15 +40,15 @@ export class Exchange {
   }
 
   start(): void {
-    const { scope, authority } = this.#context
+    const { scope, accessControl } = this.#context
     const [channel, replica] = [this.#channel, this.#replica]
     scope.on(channel, 'enter', ({ peer }) => this.run(() => replica.handleEnter(peer.uuid)))
     scope.on(channel, 'exit', ({ peer }) => this.run((now) => replica.handleExit(peer.uuid, now)))
     scope.on(channel, 'message', (message) => this.#read(message))
-    scope.own(authority.rights.watch(() => this.run((now) => replica.handleRights(now))))
+    scope.own(accessControl.rights.watch(() => this.run((now) => replica.handleRights(now))))
     this.run((now) => {
       // Recheck the rights, because the list of devices may have changed while the file was read.
-      if (authority.rights.hasDevices) replica.handleRights(now)
+      if (accessControl.rights.hasDevices) replica.handleRights(now)
       for (const { uuid } of channel.peers()) replica.handleEnter(uuid)
     })
     for (const message of this.#context.earlyChannel.leave()) this.#read(message)

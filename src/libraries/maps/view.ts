@@ -36,7 +36,7 @@ export class View {
     this.#validators = validators
     this.#defaults = defaults
     context.scope.own(() => this.#watchers.clear())
-    const { rights } = context.authority
+    const { rights } = context.accessControl
     this.#admitted = isHolder || !rights.hasDevices ? undefined : new Map()
     if (this.#admitted !== undefined) context.scope.own(rights.watch(() => this.#handleRights()))
     if (validators !== undefined) for (const entry of context.table.entries()) this.#check(entry)
@@ -75,15 +75,15 @@ export class View {
 
   /** The entries for `map.review()`, including tombstones and the unauthorized entries that were fetched from holders. */
   review(): ReviewedEntry[] {
-    const { authority, table } = this.#context
+    const { accessControl, table } = this.#context
     return this.#matching('*', table.entries()).flatMap((entry) => {
       const value = this.#visibleOf(entry)
       if (value === undefined && (this.#isLive(entry) || this.#isForeign(entry))) return []
       return {
         ...this.#describe(entry, value),
         signer: headOf(entry).signer,
-        isAllowed: authority.hasRuleFor(entry),
-        isStranded: !authority.allows(entry),
+        isAllowed: accessControl.hasRuleFor(entry),
+        isStranded: !accessControl.allows(entry),
       }
     })
   }
@@ -120,9 +120,9 @@ export class View {
   }
 
   #describe(entry: Entry, value: unknown): MapEntry {
-    const { authority, clock } = this.#context
+    const { accessControl, clock } = this.#context
     const { writer, writtenAt, signer } = headOf(entry)
-    const name = authority.rights.nameOf({ device: signer }, writer)
+    const name = accessControl.rights.nameOf({ device: signer }, writer)
     const described = {
       key: entry.key,
       value,
@@ -155,7 +155,7 @@ export class View {
 
   #isFetched(entry: Entry): boolean {
     if (this.#admitted === undefined || this.#admitted.get(entry.key) === entry) return false
-    return !this.#context.authority.allows(entry)
+    return !this.#context.accessControl.allows(entry)
   }
 
   #isForeign({ key }: Entry): boolean {

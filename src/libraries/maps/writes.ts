@@ -12,7 +12,7 @@ import { MapError } from './errors.ts'
 import type { MapFile } from './map-file.ts'
 import { WAIT_MS } from './options.ts'
 import { LIMITS } from './problem-reports.ts'
-import type { Exchange } from './replica-driver.ts'
+import type { ReplicaDriver } from './replica-driver.ts'
 import { Saver } from './saver.ts'
 import { Batches } from './write-batches.ts'
 
@@ -24,7 +24,7 @@ export type Content = Pick<Change, 'value' | 'expiresMs'>
 
 export interface WriteParts {
   readonly replica: Replica
-  readonly exchange: Exchange
+  readonly driver: ReplicaDriver
   readonly confirmations: MapConfirmations
   /** The map's file. Undefined if the map is kept only in memory. */
   readonly file: MapFile | undefined
@@ -40,14 +40,14 @@ export class Writes {
   #isRetrying = false
 
   constructor(context: MapContext, parts: WriteParts) {
-    const { file, exchange, replica } = parts
+    const { file, driver, replica } = parts
     this.#context = context
     this.#parts = parts
     this.saver =
       file &&
       new Saver(context, file, {
         due: () => void this.#batches.add(),
-        saved: (changeCount) => exchange.run(() => replica.handleSaved(changeCount)),
+        saved: (changeCount) => driver.run(() => replica.handleSaved(changeCount)),
       })
   }
 
@@ -94,8 +94,8 @@ export class Writes {
   }
 
   #createPending(key: string, contentOf: () => Content): Entry {
-    const { scope, name, authority, pendingWrites, clock } = this.#context
-    const refusal = authority.ownRefusal(key)
+    const { scope, name, accessControl, pendingWrites, clock } = this.#context
+    const refusal = accessControl.ownRefusal(key)
     if (refusal !== undefined) throw new MapError('forbidden', refusal, [key])
     if (this.saver === undefined && this.#parts.replica.holders().length === 0) {
       const text = `no present node keeps the map ${name}, so ${key} was not written: start one that opens it`
@@ -103,7 +103,7 @@ export class Writes {
     }
     const { lyre } = scope
     const writtenAt = Math.max(0, Math.floor(lyre.clock.wall()))
-    const metadata = { writer: lyre.name, writtenAt, signer: authority.rights.holder }
+    const metadata = { writer: lyre.name, writtenAt, signer: accessControl.rights.holder }
     const entry = pendingWrites.createPending({ key, ...contentOf(), ...metadata }, clock.now())
     if (typeof entry === 'string') throw this.#excessError(key, entry)
     this.#lost.delete(key)
@@ -111,7 +111,7 @@ export class Writes {
   }
 
   async #store(entries: readonly Entry[]): Promise<void> {
-    const { exchange, replica } = this.#parts
+    const { driver, replica } = this.#parts
     const { scope, pendingWrites, name } = this.#context
     try {
       // Do not write after the close, because the node may have released its state folder.
@@ -121,7 +121,7 @@ export class Writes {
       for (const entry of entries) pendingWrites.release(entry)
     }
     if (entries.length === 0) return
-    exchange.run((now) => replica.publish(entries, now))
+    driver.run((now) => replica.publish(entries, now))
     if (this.saver === undefined) await this.#deliver()
   }
 

@@ -19,7 +19,7 @@ import { answerCalls } from './answer-calls.ts'
 import { type Failure, loadConnect } from './client.ts'
 import type { Context } from './connection.ts'
 import { exportShouts } from './export-shouts.ts'
-import { Published, StateExport } from './export-state.ts'
+import { PublishedState, StateExport } from './export-state.ts'
 import { startHomeAssistant } from './home-assistant.ts'
 import { startInbound } from './inbound/inbound.ts'
 import {
@@ -30,7 +30,7 @@ import {
   checkBroker,
   checkSeal,
 } from './options.ts'
-import { Reports } from './problem-reports.ts'
+import { BridgeReports } from './problem-reports.ts'
 import { maintainStoredState } from './retained-state-repair.ts'
 import type { Connection, Part, Session } from './session.ts'
 import { catchBriefVisits } from './short-lived-sensors.ts'
@@ -82,7 +82,7 @@ class Bridge implements MqttBridge {
    */
   readonly #listener: Lyre
   readonly #nodes: SiteNodes
-  readonly #published = new Published()
+  readonly #published = new PublishedState()
   readonly #onState: MqttBridgeOptions['onState']
   readonly #ended: Promise<void>
   #state: MqttBridgeState = 'connecting'
@@ -98,7 +98,7 @@ class Bridge implements MqttBridge {
   ) {
     const { lyre } = scope
     const { site, values, homeAssistant } = settings
-    const reports = new Reports(scope, site)
+    const reports = new BridgeReports(scope, site)
 
     const want = [...values, ...(homeAssistant ? [`${HINT_PREFIX}*`] : [])]
     const listener = lyre.createSibling({

@@ -20,7 +20,7 @@ import { keepAlive } from './keepalive.ts'
 import { Mirrors } from './mirror-repair-scheduler.ts'
 import type { Broker } from './options.ts'
 import { BrokerOutbox } from './outbox.ts'
-import { Reports } from './problem-reports.ts'
+import { BridgeReports } from './problem-reports.ts'
 import { RoundTrips } from './round-trips.ts'
 import type { Connection, Following, Message, SubscribeOptions } from './session.ts'
 import { describeExcess, SizeLimit, type Trials } from './size-limit.ts'
@@ -35,7 +35,7 @@ const RETAINED = 'it is retained, so it may be old; publish it without the retai
 export interface Context {
   readonly lyre: Lyre
   readonly broker: Broker
-  readonly reports: Reports
+  readonly reports: BridgeReports
 }
 
 /** A connection that the broker has accepted. */
@@ -80,7 +80,7 @@ export function openConnection(
   const scope = Scope.overRestarts(lyre)
   const attempt = Scope.overRestarts(lyre, scope.signal)
   return new Promise((resolve) => {
-    let open: Accepted | undefined
+    let open: AcceptedConnection | undefined
 
     const fail = (failure: Failure) => {
       if (scope.isClosed) return
@@ -105,7 +105,12 @@ export function openConnection(
       const trials = role === 'bridge' ? () => openTrials(context, signal) : undefined
       const size = measured ?? new SizeLimit(properties, trials)
       const destroy = () => failWith(new Error('no answer'))
-      const accepted = new Accepted(scope, context, { client, limits: properties, size, destroy })
+      const accepted = new AcceptedConnection(scope, context, {
+        client,
+        limits: properties,
+        size,
+        destroy,
+      })
       open = accepted
 
       keepAlive(scope, {
@@ -128,7 +133,7 @@ export function openConnection(
 function openTrials({ lyre, broker }: Context, signal: AbortSignal | undefined): Trials {
   const scope = Scope.overRestarts(lyre, signal)
   // Probes are not counted with the messages of the site.
-  const context = { lyre, broker, reports: new Reports(scope, broker.site) }
+  const context = { lyre, broker, reports: new BridgeReports(scope, broker.site) }
   const topic = topicOf({ kind: 'reply', site: broker.site, id: 'size' })
   let visitor: OpenConnection | undefined
   const send = async (body: Body) => {
@@ -152,7 +157,7 @@ interface Accepting {
   destroy(): void
 }
 
-class Accepted implements OpenConnection {
+class AcceptedConnection implements OpenConnection {
   readonly ended: Promise<Failure>
   readonly signal: AbortSignal
   readonly retainedHashes: RetainedHashes

@@ -6,7 +6,7 @@ import { encodeShout, FRAMES_MAX } from '../../../protocol/mqtt/payloads.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
 import type { Lyre } from '../kit.ts'
 import type { BridgeSettings } from './options.ts'
-import type { Reports } from './problem-reports.ts'
+import type { BridgeReports } from './problem-reports.ts'
 import type { Connection } from './session.ts'
 import type { SiteNodes } from './site-nodes.ts'
 
@@ -17,7 +17,7 @@ export interface ShoutContext {
   readonly listener: Lyre
   readonly settings: BridgeSettings
   readonly nodes: SiteNodes
-  readonly reports: Reports
+  readonly reports: BridgeReports
   /** The current connection, if any; `standby` if another bridge exports the shouts. */
   outlet(): Connection | 'standby' | undefined
 }

@@ -37,7 +37,7 @@ interface Departure {
 }
 
 /** What a bridge has published. Kept across connections, because subscribers remember this state even if the broker loses it. */
-export class Published {
+export class PublishedState {
   readonly nodes = new Map<string, PublishedNode>()
   /** By name. */
   readonly goneNodes = new RecentMap<string, Departure>(DEPARTURES_MAX)
@@ -48,10 +48,10 @@ export class Published {
 /** Publishes all state, and then each change, for one session. */
 export class StateExport {
   readonly #session: Session
-  readonly #published: Published
+  readonly #published: PublishedState
   #isStarted = false
 
-  constructor(session: Session, published: Published) {
+  constructor(session: Session, published: PublishedState) {
     this.#session = session
     this.#published = published
   }

@@ -19,7 +19,7 @@ import { loadConnect } from './client.ts'
 import { openConnection, readStored } from './connection.ts'
 import { readParts } from './home-assistant-retained.ts'
 import { BROKER_OPTIONS, checkBroker, checkDiscoveryPrefix } from './options.ts'
-import { Reports } from './problem-reports.ts'
+import { BridgeReports } from './problem-reports.ts'
 import type { Connection } from './session.ts'
 import type { MqttBrokerOptions } from './types.ts'
 
@@ -43,7 +43,7 @@ export async function forgetMqttNode(
   }
 
   const { signal, connect = await loadConnect() } = copyOptions(options, BROKER_OPTIONS)
-  const reports = new Reports(Scope.overRestarts(lyre), '')
+  const reports = new BridgeReports(Scope.overRestarts(lyre), '')
   const opened = await openConnection(
     { lyre, broker: { ...broker, connect }, reports },
     'visitor',

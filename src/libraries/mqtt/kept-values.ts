@@ -7,7 +7,7 @@ import type { Description } from '../../../protocol/descriptions/descriptions.ts
 import { type BridgedValue, encodeValue } from '../../../protocol/mqtt/payloads.ts'
 import { ROOT } from '../../../protocol/mqtt/topics.ts'
 import { type Actor, type ResettableTimer, Rights, type Scope } from '../kit.ts'
-import type { Reports } from './problem-reports.ts'
+import type { BridgeReports } from './problem-reports.ts'
 
 const BYTES_MAX = 16_777_216
 /** The approximate memory overhead of a value, excluding its key and its payload. */
@@ -52,14 +52,14 @@ interface ValuesOfName {
 /** The kept values of a site. */
 export class KeptValues {
   readonly #scope: Scope
-  readonly #reports: Reports
+  readonly #reports: BridgeReports
   readonly #onChange: (name: string) => void
   /** In the order in which they were last set. */
   readonly #byName = new Map<string, ValuesOfName>()
   readonly #expiry: ResettableTimer
   #bytes = 0
 
-  constructor(scope: Scope, reports: Reports, onChange: (name: string) => void) {
+  constructor(scope: Scope, reports: BridgeReports, onChange: (name: string) => void) {
     this.#scope = scope
     this.#reports = reports
     this.#onChange = onChange

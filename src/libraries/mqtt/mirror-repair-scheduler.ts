@@ -2,9 +2,9 @@
 // because a broker drops messages only while its queue is full.
 
 import type { Scope } from '../kit.ts'
-import type { Reports } from './problem-reports.ts'
+import type { BridgeReports } from './problem-reports.ts'
 import { Mirror, type MirrorContext } from './retained-mirror.ts'
-import { BURST_BYTES, Reader } from './retained-reader.ts'
+import { BURST_BYTES, RetainedReader } from './retained-reader.ts'
 import type { RoundTrips } from './round-trips.ts'
 import type { Following, Message } from './session.ts'
 import type { Subscriptions } from './subscriptions.ts'
@@ -22,10 +22,15 @@ export class Mirrors {
   #peakBytes = 0
   #sinceReadMs = 0
 
-  constructor(scope: Scope, subscriptions: Subscriptions, trips: RoundTrips, reports: Reports) {
+  constructor(
+    scope: Scope,
+    subscriptions: Subscriptions,
+    trips: RoundTrips,
+    reports: BridgeReports,
+  ) {
     this.#context = {
       subscriptions,
-      reader: new Reader(scope, subscriptions, trips),
+      reader: new RetainedReader(scope, subscriptions, trips),
       freeBytes: REMEMBERED_BYTES_MAX,
       handleIncomplete: (filter) => {
         if (scope.signal.aborted) return

@@ -8,8 +8,8 @@ import { type Body, EMPTY, VALUE_GONE } from '../../../protocol/mqtt/payloads.ts
 import { parseTopic } from '../../../protocol/mqtt/topics.ts'
 import { onAbort } from '../kit.ts'
 import { asBuffer, propertiesOf } from './client.ts'
-import type { Reports } from './problem-reports.ts'
-import { BrokerConfirmations, type Outcome, type Wire } from './puback-tracker.ts'
+import type { BridgeReports } from './problem-reports.ts'
+import { type Outcome, PubackTracker, type Wire } from './puback-tracker.ts'
 import { BATCHED_BYTES_MAX, Batch } from './publish-batch.ts'
 import { Retries } from './retries.ts'
 import { describeExcess, type SizeLimit } from './size-limit.ts'
@@ -51,9 +51,9 @@ export class BrokerOutbox {
   /** The state of the site as it was written. */
   readonly retainedHashes = new RetainedHashes()
   readonly #wire: Wire
-  readonly #reports: Reports
+  readonly #reports: BridgeReports
   readonly #size: SizeLimit
-  readonly #confirmations: BrokerConfirmations
+  readonly #pubacks: PubackTracker
   readonly #retries: Retries
   /** The queue of retained messages by topic, interleaved with the callbacks of afterState(). */
   readonly #waiting = new Map<string | object, Waiting | (() => void)>()
@@ -72,7 +72,7 @@ export class BrokerOutbox {
   #backlogAt: number | undefined
   #isClosed = false
 
-  constructor(wire: Wire, size: SizeLimit, reports: Reports) {
+  constructor(wire: Wire, size: SizeLimit, reports: BridgeReports) {
     const { stream } = wire.client
     this.#batch =
       stream?.write &&
@@ -80,14 +80,14 @@ export class BrokerOutbox {
     this.#wire = wire
     this.#reports = reports
     this.#size = size
-    this.#confirmations = new BrokerConfirmations(wire)
+    this.#pubacks = new PubackTracker(wire)
     this.#retries = new Retries(wire.scope, (topic, bodies) => {
       if (!this.#isOnItsWay(topic)) this.retain(topic, bodies)
     })
   }
 
   get unconfirmedBytes(): number {
-    return this.#confirmations.bytes
+    return this.#pubacks.bytes
   }
 
   /** See Connection.publish(). */
@@ -117,7 +117,7 @@ export class BrokerOutbox {
     }
 
     const tried = this.#triedTopics.get(topic)
-    if (tried === undefined && this.#confirmations.hasCapacity) {
+    if (tried === undefined && this.#pubacks.hasCapacity) {
       // Test a new topic with QoS 1, because only a PUBACK reports a refusal. A clean session never sends duplicates.
       this.#triedTopics.set(topic, utf8(topic))
       this.#sendConfirmed(topic, body, false, (outcome) => this.#warnOfRefusal(topic, outcome))
@@ -170,7 +170,7 @@ export class BrokerOutbox {
     if (this.#isClosed) return
     this.#waiting.delete(topic)
     this.#unconfirmed.delete(topic)
-    if (!this.#confirmations.hasCapacity) this.#sendUnconfirmed(topic, body, true)
+    if (!this.#pubacks.hasCapacity) this.#sendUnconfirmed(topic, body, true)
     else {
       this.#sendConfirmed(topic, body, true, (outcome) => {
         this.#warnOfRefusal(topic, outcome)
@@ -250,7 +250,7 @@ export class BrokerOutbox {
     for (const delivery of this.#deliveries) {
       const { topic, body, done } = delivery
       if (this.#waitsForSize(topic, body)) return true
-      if (this.#unconfirmed.size > 0 || !this.#confirmations.hasCapacity) return false
+      if (this.#unconfirmed.size > 0 || !this.#pubacks.hasCapacity) return false
       this.#deliveries.delete(delivery)
       if (this.#fits(topic, body)) this.#sendConfirmed(topic, body, false, done)
       else done(new Error('it is too large'))
@@ -263,7 +263,7 @@ export class BrokerOutbox {
     const { topic, bodies } = waiting
     for (let body = bodies[0]; body !== undefined; body = bodies[0]) {
       if (this.#waitsForSize(topic, body)) return true
-      if (!this.#confirmations.hasCapacity) return false
+      if (!this.#pubacks.hasCapacity) return false
       bodies.shift()
       // A topic can be so long that even the substitute does not fit.
       const isSubstitute = body === VALUE_GONE || body === EMPTY
@@ -300,7 +300,7 @@ export class BrokerOutbox {
 
   #sendConfirmed(topic: string, body: Body, retain: boolean, done: (outcome: Outcome) => void) {
     this.#batch?.flush()
-    this.#confirmations.send(topic, body, retain, (outcome) => {
+    this.#pubacks.send(topic, body, retain, (outcome) => {
       this.#reports.out[outcome === 'closed' || outcome instanceof Error ? 'dropped' : 'passed']++
       done(outcome)
       if (!this.#isClosed) this.#sendWaiting()

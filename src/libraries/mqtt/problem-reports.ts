@@ -11,7 +11,7 @@ const RECONNECT_MS = 10_000
 const TEXT_BYTES_MAX = 600
 
 /** Outlives the connections of a bridge, so that a new one does not repeat each warning. */
-export class Reports {
+export class BridgeReports {
   readonly in = { passed: 0, dropped: 0 }
   readonly out = { passed: 0, dropped: 0 }
   connectionCount = 0

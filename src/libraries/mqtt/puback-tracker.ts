@@ -32,7 +32,7 @@ export interface Wire {
 }
 
 /** The unconfirmed messages of one connection. */
-export class BrokerConfirmations {
+export class PubackTracker {
   /** The total size of their payloads. */
   bytes = 0
   readonly #wire: Wire

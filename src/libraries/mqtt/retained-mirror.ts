@@ -3,7 +3,7 @@
 
 import { NO_BYTES } from '../../../protocol/base/bytes.ts'
 import { hashOfMessage } from '../../../protocol/mqtt/digest.ts'
-import type { Reader } from './retained-reader.ts'
+import type { RetainedReader } from './retained-reader.ts'
 import type { Following, Message, Repair } from './session.ts'
 import type { Subscription, Subscriptions } from './subscriptions.ts'
 
@@ -13,7 +13,7 @@ const TOPIC_BYTES = 80
 /** What the mirrors of one connection share. */
 export interface MirrorContext {
   readonly subscriptions: Subscriptions
-  readonly reader: Reader
+  readonly reader: RetainedReader
   /** The remaining memory budget for tracking topics. Beyond it, messages are still delivered, but their loss is not repaired. */
   freeBytes: number
   /** A read has ended while the broker dropped packets. */

@@ -25,7 +25,7 @@ interface Job {
 }
 
 /** The reads of one connection. */
-export class Reader {
+export class RetainedReader {
   readonly #scope: Scope
   readonly #subscriptions: Subscriptions
   readonly #roundTrips: RoundTrips

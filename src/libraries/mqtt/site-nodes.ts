@@ -27,7 +27,7 @@ import type { Lyre, Scope, ValueEvent } from '../kit.ts'
 import { type Server, watchDescriptions, watchServers } from '../services/index.ts'
 import { KeptValues, type Setter } from './kept-values.ts'
 import type { BridgeSettings } from './options.ts'
-import type { Reports } from './problem-reports.ts'
+import type { BridgeReports } from './problem-reports.ts'
 import type { ExportedNode, ExportedNodes } from './session.ts'
 import { meetSiteBridges, type SiteBridges } from './site-bridges.ts'
 
@@ -59,7 +59,7 @@ export class SiteNodes implements ExportedNodes {
   readonly #scope: Scope
   readonly #listener: Lyre
   readonly #settings: BridgeSettings
-  readonly #reports: Reports
+  readonly #reports: BridgeReports
   readonly #byUuid = new Map<Uuid, Member>()
   /** In the order in which they entered. */
   readonly #byName = new Map<string, Member[]>()
@@ -69,7 +69,7 @@ export class SiteNodes implements ExportedNodes {
   readonly #watchers = new Set<(name: string) => void>()
   readonly #checks = new Map<string, () => void>()
 
-  constructor(scope: Scope, listener: Lyre, settings: BridgeSettings, reports: Reports) {
+  constructor(scope: Scope, listener: Lyre, settings: BridgeSettings, reports: BridgeReports) {
     this.#scope = scope
     this.#listener = listener
     this.#settings = settings

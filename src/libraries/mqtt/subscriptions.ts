@@ -7,7 +7,7 @@ import { PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
 import { matches, ROOT } from '../../../protocol/mqtt/topics.ts'
 import { UsageError } from '../kit.ts'
 import type { BrokerLimits, Client, Packet } from './client.ts'
-import type { Reports } from './problem-reports.ts'
+import type { BridgeReports } from './problem-reports.ts'
 import type { Message } from './session.ts'
 import { describeExcess } from './size-limit.ts'
 
@@ -64,13 +64,13 @@ export class Subscriptions {
   /** If filters overlap, a broker may send a copy for each. A subscription identifier shows the filter and the mode of a copy. */
   readonly #hasIds: boolean
   readonly #client: Client
-  readonly #reports: Reports
+  readonly #reports: BridgeReports
   readonly #byId = new Map<number, Filter>()
   readonly #byText = new Map<string, Filter>()
   #lastId = 0
   #isClosed = false
 
-  constructor(client: Client, limits: BrokerLimits, reports: Reports) {
+  constructor(client: Client, limits: BrokerLimits, reports: BridgeReports) {
     this.#client = client
     this.#reports = reports
     this.#hasIds = limits.subscriptionIdentifiersAvailable !== false

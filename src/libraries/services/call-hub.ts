@@ -33,7 +33,7 @@ import { CallMeter, NAMELESS } from './call-metrics.ts'
 import { CallRights } from './call-rights.ts'
 import { Runner } from './handler-runner.ts'
 import { JsonGuard } from './json-guard.ts'
-import { ServerSync } from './service-discovery-wait.ts'
+import { ServiceDiscoveryWait } from './service-discovery-wait.ts'
 
 /** Call ids start at the wall clock times this factor, so that a restarted node does not reuse ids. */
 const IDS_PER_MS = 2_048
@@ -55,7 +55,7 @@ export class Hub {
   readonly lyre: Lyre
   readonly runner: Runner
   readonly rights: CallRights
-  readonly serverSync: ServerSync
+  readonly discoveryWait: ServiceDiscoveryWait
   readonly meter = new CallMeter()
   /** How many bytes of one stream may wait for the application. */
   readonly streamBytesMax: number
@@ -84,7 +84,7 @@ export class Hub {
     this.#guard = new JsonGuard(limits.jsonBytesMax, lyre.name)
     this.#channel = scope.channel(CALLS_CHANNEL)
 
-    this.serverSync = new ServerSync(scope, this.#channel, {
+    this.discoveryWait = new ServiceDiscoveryWait(scope, this.#channel, {
       servicesOf: (uuid) => this.#caller.servers.get(uuid) && this.#announcements.servicesOf(uuid),
       serversOf: (service) => this.serversOf(service),
       spread: () => this.#sendWaiting(),
@@ -99,7 +99,7 @@ export class Hub {
         check: (content) => this.#sendChecked(lyre.uuid, content),
         catalogOf: (uuid) => this.#announcements.catalogOf(uuid),
         isCongested: (uuid) => this.#slowPeers.mustWait(uuid),
-        awaitsServers: (call, now) => this.serverSync.awaitsServers(call, now),
+        awaitsServers: (call, now) => this.discoveryWait.awaitsServers(call, now),
         isQuiet: (uuid) => lyre.peer(uuid)?.state !== 'entered',
         isNamed: (uuid, name) => this.rights.isNamed(lyre.peer(uuid), name),
       },

@@ -53,7 +53,7 @@ export class CallToAll {
     this.#args = args
     this.#site = site
     const { service } = target
-    if (hub.serverSync.isCurrent(service) && hub.serversOf(service).length > 0) this.#callNew()
+    if (hub.discoveryWait.isCurrent(service) && hub.serversOf(service).length > 0) this.#callNew()
     else this.#beginSearch()
   }
 
@@ -90,7 +90,7 @@ export class CallToAll {
       if (this.#called.size > 0) this.#endSearch(synced)
       else this.#emptyResult = synced
     }
-    this.#syncWait ??= this.#hub.serverSync.take(this.#target, Math.max(0, leftMs)).then(
+    this.#syncWait ??= this.#hub.discoveryWait.take(this.#target, Math.max(0, leftMs)).then(
       end,
       // The wait rejects if the node stops. Just end the search, because each running call reports the stop itself.
       () => end({ isComplete: true, missing: [] }),
@@ -146,10 +146,11 @@ export class CallToAll {
   }
 
   #reportMissing({ isComplete, missing }: Synced): void {
-    const { serverSync, lyre } = this.#hub
+    const { discoveryWait, lyre } = this.#hub
     const request = this.#target
     for (const peer of missing) {
-      if (this.#called.has(peer.uuid) || serverSync.hasHeard(peer.uuid, request.service)) continue
+      if (this.#called.has(peer.uuid) || discoveryWait.hasHeard(peer.uuid, request.service))
+        continue
       const error = new CallError(
         'unreachable',
         `${peer.name} did not answer, and may serve it`,

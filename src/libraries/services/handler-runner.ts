@@ -20,7 +20,7 @@ import { optionsOf, validate } from './service.ts'
 import { ValidationOrder } from './validation-order.ts'
 
 /** The context of a call. Most handlers never look at `signal`, and creating one takes longer than a call. */
-class Context implements CallContext {
+class HandlerContext implements CallContext {
   readonly peer: Peer
   #controller: AbortController | undefined
   #isAborted = false
@@ -37,7 +37,7 @@ class Context implements CallContext {
     return this.#controller.signal
   }
 
-  static abort(context: Context): void {
+  static abort(context: HandlerContext): void {
     context.#isAborted = true
     context.#controller?.abort()
   }
@@ -47,7 +47,7 @@ class Context implements CallContext {
 interface Run {
   readonly call: IncomingCall
   readonly served: ServedService
-  readonly context: Context
+  readonly context: HandlerContext
   readonly beganAt: number
   /** Ends the wait of a stream for its caller. */
   wake: (() => void) | undefined
@@ -78,7 +78,7 @@ export class Runner {
     const run = this.#runs.get(call)
     if (run === undefined) return
     this.#meter.count('in', call, 'cancelled')
-    Context.abort(run.context)
+    HandlerContext.abort(run.context)
     run.wake?.()
     if (!this.#order.has(call)) return
     // Defer releasing the calls queued behind this one, because they may be about to be cancelled too.
@@ -112,7 +112,7 @@ export class Runner {
     }
 
     const beganAt = this.#lyre.clock.now()
-    const run: Run = { call, served, context: new Context(peer), beganAt, wake: undefined }
+    const run: Run = { call, served, context: new HandlerContext(peer), beganAt, wake: undefined }
     const schema = optionsOf(served.service, call.method).arguments
     try {
       if (handlerOf(served.handlers, call.method) === undefined) {

@@ -15,7 +15,7 @@ const REUSE_MS = 2_000
 /** The most services, and the most former peers, that are remembered. */
 const REMEMBERED_MAX = 256
 
-/** What a ServerSync needs of its hub. */
+/** What a ServiceDiscoveryWait needs of its hub. */
 interface Handlers {
   /** The services that a peer has announced. Undefined if it is no server. */
   servicesOf(uuid: Uuid): readonly string[] | undefined
@@ -26,7 +26,7 @@ interface Handlers {
 }
 
 /** Tracks whether this node has heard from all servers. */
-export class ServerSync {
+export class ServiceDiscoveryWait {
   readonly #lyre: Lyre
   readonly #channel: Channel
   readonly #handlers: Handlers

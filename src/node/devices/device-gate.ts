@@ -15,7 +15,7 @@ import {
   SALT_BYTES,
   type Side,
 } from '../../../protocol/devices/device-mechanism.ts'
-import type { KeyHolder, Standing } from '../../../protocol/devices/effective-rights.ts'
+import type { EffectiveRights, KeyHolder } from '../../../protocol/devices/effective-rights.ts'
 import type { Ciphers } from '../../../protocol/security/ciphers.ts'
 import { Refusal } from '../../../protocol/zmtp/mechanism.ts'
 import { UsageError } from '../../errors.ts'
@@ -92,12 +92,12 @@ export class DeviceGate implements Gate {
     if (state !== undefined) this.stateFolder = device.addFolder(`${state}/${STATE_LIST}`)
   }
 
-  get standing(): Standing {
-    return this.device.list.standing
+  get effectiveRights(): EffectiveRights {
+    return this.device.list.effectiveRights
   }
 
   get own(): Device | undefined {
-    return this.standing.deviceOf(this.holder)
+    return this.effectiveRights.deviceOf(this.holder)
   }
 
   /** The boot id, which all nodes of this machine share until it reboots. */
@@ -111,16 +111,16 @@ export class DeviceGate implements Gate {
   }
 
   ownName(given: string): string {
-    return this.standing.admits(this.holder) ? this.#nameOf(this.holder, given) : given
+    return this.effectiveRights.admits(this.holder) ? this.#nameOf(this.holder, given) : given
   }
 
   readonly identify = (claim: Claim | undefined, given: string): Identity | undefined => {
     if (!this.#admits(claim)) return undefined
-    return { name: this.#nameOf(claim, given), device: this.standing.deviceOf(claim) }
+    return { name: this.#nameOf(claim, given), device: this.effectiveRights.deviceOf(claim) }
   }
 
   isRevoked(device: string): boolean {
-    return this.standing.revoked.has(device)
+    return this.effectiveRights.revoked.has(device)
   }
 
   prepare(ciphers: Ciphers): void {
@@ -149,7 +149,7 @@ export class DeviceGate implements Gate {
   }
 
   guard({ inner, isValid }: Guarded, side: Side, terms: Terms = {}): Guarded {
-    const { list, notary } = this.device
+    const { list, networkSignatures } = this.device
     const own = {
       pair: this.device.pair(),
       salt: this.#salt,
@@ -157,7 +157,7 @@ export class DeviceGate implements Gate {
       boot: this.#bootBytes(),
       isInDoubt: this.device.doubt !== undefined,
     }
-    const prover = { prove: this.#host.prove, notary, list, ...own }
+    const prover = { prove: this.#host.prove, networkSignatures, list, ...own }
 
     const pass = new Pass(this, (claim) => this.#admits(claim) && (terms.permits?.(claim) ?? true))
     const mechanism = new DeviceMechanism({
@@ -211,11 +211,11 @@ export class DeviceGate implements Gate {
   /** Whether the list admits both `holder` and this machine. Checking both makes the two sides of a handshake agree. */
   #admits(holder: KeyHolder): boolean {
     if (holder?.id !== this.holder.id && this.device.doubt !== undefined) return false
-    return this.standing.admits(holder) && this.standing.admits(this.holder)
+    return this.effectiveRights.admits(holder) && this.effectiveRights.admits(this.holder)
   }
 
   #nameOf(holder: KeyHolder, given: string): string {
-    return this.standing.isEnforced ? this.standing.nameOf(holder, given) : given
+    return this.effectiveRights.isEnforced ? this.effectiveRights.nameOf(holder, given) : given
   }
 
   #bootBytes(): Uint8Array {

@@ -59,18 +59,18 @@ export class DeviceProblems implements NodePart {
   }
 
   handleChange(): void {
-    const { standing, holder, device, via } = this.#gate
+    const { effectiveRights, holder, device, via } = this.#gate
     this.#keyOnly.report()
     if (via !== undefined) return
 
     const { givenName } = this.#context
-    const own = standing.devices.get(holder.id)
+    const own = effectiveRights.devices.get(holder.id)
     let refusal: string | undefined
-    if (standing.isRevoked(holder)) {
+    if (effectiveRights.isRevoked(holder)) {
       refusal = `this machine is revoked, so no device talks with it. An owner admits it again with lyre pair --as NAME`
     } else if (device.doubt !== undefined) {
       refusal = device.doubt
-    } else if (!standing.admits(holder)) {
+    } else if (!effectiveRights.admits(holder)) {
       refusal = `this machine is not in the list of devices, so no device talks with it. An owner admits it with lyre pair --as NAME`
     }
     this.#set('device-refused', refusal)
@@ -84,9 +84,9 @@ export class DeviceProblems implements NodePart {
         : undefined,
     )
 
-    const later = standing.nameOf(holder, givenName)
+    const later = effectiveRights.nameOf(holder, givenName)
     const isChosen = !this.#lyre.uuid.startsWith(givenName) && !givenName.includes('/')
-    if (standing.isEnforced || own === undefined || later === givenName || !isChosen) {
+    if (effectiveRights.isEnforced || own === undefined || later === givenName || !isChosen) {
       this.#warnings.clear('would-refuse')
     } else {
       const text = `after lyre devices enforce, the node ${givenName} of ${own.name} is called ${later}. To keep its name, an owner runs: lyre devices set ${quoted(own.name)} --node ${quoted(givenName)}`
@@ -115,7 +115,7 @@ export class DeviceProblems implements NodePart {
     for (const id of cloned) {
       // Require two checks in a row, because after a reboot the machine's old node still looks present for a few seconds.
       if (!this.#cloned.has(id)) continue
-      const name = this.#gate.standing.devices.get(id)?.name ?? id.slice(0, SHORT_ID_DIGITS)
+      const name = this.#gate.effectiveRights.devices.get(id)?.name ?? id.slice(0, SHORT_ID_DIGITS)
       const text = `two machines have the device key of ${name}, as after cloning an SD card: run lyre revoke ${quoted(name)}, and pair both again`
       this.#warnings.raise('device-copied', text, { subject: name, topic: id, quietMs: DAY_MS })
     }
@@ -143,16 +143,16 @@ export class DeviceProblems implements NodePart {
   }
 
   #handleMet(claim: Claim | undefined): void {
-    const { standing, holder } = this.#gate
+    const { effectiveRights, holder } = this.#gate
     if (claim !== undefined) this.met.set(claim.id, true)
-    if (!standing.admits(holder)) return
-    const revoked = claim && standing.revoked.get(claim.id)
+    if (!effectiveRights.admits(holder)) return
+    const revoked = claim && effectiveRights.revoked.get(claim.id)
     if (revoked === undefined) {
       // The refused address is only reported when the connection closes, right after this call, so that complaint is deferred.
       this.#refusedAddress = undefined
       const complain = (): unknown =>
         Rights.of(this.#lyre).refusal({ device: claim, address: this.#refusedAddress }, 'join', '')
-      if (standing.admits(claim)) complain()
+      if (effectiveRights.admits(claim)) complain()
       else this.#lyre.clock.defer(complain)
     } else {
       const text = `${revoked} is revoked, and still tries to connect: switch it off, or pair it again`

@@ -43,7 +43,7 @@ export class KeyOnlyNodes {
 
   /** Reports the key-only nodes that have left. `lyre devices enforce` sees the present ones itself. */
   report(): void {
-    const { standing } = this.#gate
+    const { effectiveRights } = this.#gate
     const now = this.#lyre.clock.now()
     const gone: string[] = []
     let endAt = now
@@ -53,7 +53,11 @@ export class KeyOnlyNodes {
       else gone.push(label)
       endAt = Math.max(endAt, at + DAY_MS)
     }
-    if (gone.length === 0 || standing.isEnforced || standing.allows(undefined, 'join', '')) {
+    if (
+      gone.length === 0 ||
+      effectiveRights.isEnforced ||
+      effectiveRights.allows(undefined, 'join', '')
+    ) {
       this.#warnings.end('would-refuse')
       return
     }

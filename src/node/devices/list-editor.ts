@@ -3,9 +3,9 @@
 
 import { VIAS } from '../../../protocol/devices/device.ts'
 import {
+  type EffectiveRights,
   type Granted,
   SHORT_ID_DIGITS,
-  type Standing,
 } from '../../../protocol/devices/effective-rights.ts'
 import {
   ENTRY_BYTES_MAX,
@@ -51,16 +51,16 @@ export class ListEditor {
   }
 
   /** The list with everything that programs of this machine have saved. @throws UsageError unless this machine is an owner. */
-  get standing(): Standing {
+  get effectiveRights(): EffectiveRights {
     this.checkOwner()
     this.merge()
-    return this.#device.list.standing
+    return this.#device.list.effectiveRights
   }
 
   /** On an owner, signs entries that merge concurrent changes. Until then, only what all of those changes allow is in effect. */
   merge(): void {
     const { list, id, doubt } = this.#device
-    if (doubt !== undefined || !list.standing.devices.get(id)?.isOwner) return
+    if (doubt !== undefined || !list.effectiveRights.devices.get(id)?.isOwner) return
     for (const merge of mergesOf(list)) {
       try {
         this.#sign(merge)
@@ -75,11 +75,11 @@ export class ListEditor {
     this.#device.refresh()
     const {
       doubt,
-      list: { standing },
+      list: { effectiveRights },
     } = this.#device
     if (doubt !== undefined) throw new UsageError(doubt)
-    if (standing.devices.get(this.#device.id)?.isOwner) return
-    const owners = [...standing.devices.values()].filter(({ isOwner }) => isOwner)
+    if (effectiveRights.devices.get(this.#device.id)?.isOwner) return
+    const owners = [...effectiveRights.devices.values()].filter(({ isOwner }) => isOwner)
     const names = owners.map(({ name }) => name).join(' or ')
     throw new UsageError(
       `only an owner can change the list of devices: do this on ${names || 'its machine'}, or make this machine an owner with lyre devices recover`,
@@ -88,12 +88,12 @@ export class ListEditor {
 
   /** The listed device with a name, or with an id that begins so. */
   find(word: string): Granted {
-    return findDevice(this.standing, word)
+    return findDevice(this.effectiveRights, word)
   }
 
   /** Admits a device, or changes it. @param replaced the device whose place it takes, in the same change. */
   grant(id: string, description: Description, replaced?: Granted): void {
-    const { devices } = this.standing
+    const { devices } = this.effectiveRights
     const before = devices.get(id)
     const { name, roles, nodes, invitation } = description
     checkDeviceName(name)
@@ -113,19 +113,21 @@ export class ListEditor {
   }
 
   isTaken(name: string): boolean {
-    return [...this.#device.list.standing.devices.values()].some((device) => device.name === name)
+    return [...this.#device.list.effectiveRights.devices.values()].some(
+      (device) => device.name === name,
+    )
   }
 
   /** Whether this is a device's present or former name, or a node name granted to a device. A machine must not choose it for itself. */
   isUsed(name: string): boolean {
-    const { devices, revoked } = this.#device.list.standing
+    const { devices, revoked } = this.#device.list.effectiveRights
     const isNode = [...devices.values()].some(({ nodes }) => nodes.includes(name))
     return isNode || this.isTaken(name) || [...revoked.values()].includes(name)
   }
 
   /** Revokes a device, even if another owner already has, because a recovery can void that owner's revocation. */
   revoke(word: string): void {
-    const { revoked } = this.standing
+    const { revoked } = this.effectiveRights
     const earlier = this.isTaken(word)
       ? []
       : [...revoked].filter(([id, name]) => isCalled({ id, name }, word))
@@ -144,7 +146,7 @@ export class ListEditor {
   allow(role: string, rights: Some<Right>, patterns: Some<string>): void {
     const added = checkRules(role, rights, patterns)
     checkWrites(added)
-    const { rules = [], heads = [], isContested } = this.standing.roles.get(role) ?? {}
+    const { rules = [], heads = [], isContested } = this.effectiveRights.roles.get(role) ?? {}
     const fresh = added.filter((rule) => !rules.some((other) => isSameRule(other, rule)))
     if (fresh.length === 0 && !isContested) return
     this.#sign({ type: 'role', name: role, rules: [...rules, ...fresh], replaces: heads })
@@ -153,7 +155,7 @@ export class ListEditor {
   /** Removes rules and those that they cover. @throws UsageError if a wider rule would still allow the same, or a rule never existed. */
   disallow(role: string, rights: Some<Right>, patterns: Some<string>): void {
     const removed = checkRules(role, rights, patterns)
-    const { rules = [], heads = [], isContested } = this.standing.roles.get(role) ?? {}
+    const { rules = [], heads = [], isContested } = this.effectiveRights.roles.get(role) ?? {}
     const others = rules.filter((other) => !covers(removed, other.right, other.pattern))
     for (const rule of removed) {
       const { right, pattern } = rule
@@ -175,7 +177,7 @@ export class ListEditor {
   /** Replaces all rules of a role, in one change. */
   setRules(role: string, wanted: readonly Rule[]): void {
     if (!Array.isArray(wanted)) throw new UsageError(`rules has to be a list, not ${shown(wanted)}`)
-    const { rules = [], heads = [], isContested } = this.standing.roles.get(role) ?? {}
+    const { rules = [], heads = [], isContested } = this.effectiveRights.roles.get(role) ?? {}
     // Rules that stay are not checked, because a later version may have added their right.
     const kept = rules.filter((rule) => wanted.some((other) => isSameRule(other, rule)))
     const fresh = wanted
@@ -188,7 +190,7 @@ export class ListEditor {
   }
 
   enforce(): void {
-    if (!this.standing.isEnforced) this.#sign({ type: 'enforce' })
+    if (!this.effectiveRights.isEnforced) this.#sign({ type: 'enforce' })
   }
 
   #sign(...contents: readonly Statement[]): void {
@@ -199,8 +201,8 @@ export class ListEditor {
   }
 
   #entryOf(content: Statement): Entry {
-    const { list, notary } = this.#device
-    const bytes = signEntry(notary, this.#device.pair(), content)
+    const { list, networkSignatures } = this.#device
+    const bytes = signEntry(networkSignatures, this.#device.pair(), content)
     if (bytes.length > ENTRY_BYTES_MAX) {
       throw new UsageError(
         `a role or a device can have ${ENTRY_BYTES_MAX} bytes of rules or names: use patterns with *, or several roles`,
@@ -217,7 +219,7 @@ export class ListEditor {
 }
 
 /** @throws UsageError unless exactly one listed device has this name, or an id that begins so. */
-export function findDevice({ devices, revoked }: Standing, word: string): Granted {
+export function findDevice({ devices, revoked }: EffectiveRights, word: string): Granted {
   const all = [...devices.values()]
   const [found, ...others] = all.filter((device) => isCalled(device, word))
   if (found !== undefined && others.length === 0) return found

@@ -139,7 +139,8 @@ export class ListSpreader implements NodePart {
 
   #handleMessage(uuid: Uuid, message: Uint8Array): void {
     const exchange =
-      this.#exchanges.get(uuid) ?? new ListExchange(this.#list, this.#context.gate.device.notary)
+      this.#exchanges.get(uuid) ??
+      new ListExchange(this.#list, this.#context.gate.device.networkSignatures)
     this.#exchanges.set(uuid, exchange)
     try {
       const news = decodeListNews(message)

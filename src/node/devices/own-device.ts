@@ -2,7 +2,7 @@
 
 import { isEqual, toHex } from '../../../protocol/base/bytes.ts'
 import { DeviceList } from '../../../protocol/devices/device-list.ts'
-import { Notary, type SigningPair } from '../../../protocol/devices/signatures.ts'
+import { NetworkSignatures, type SigningPair } from '../../../protocol/devices/signatures.ts'
 import { UsageError } from '../../errors.ts'
 import type { Ciphers } from '../../host/host.ts'
 import { pathOfKey } from '../security/key-file.ts'
@@ -20,7 +20,7 @@ export class OwnDevice {
   /** The folder beside the key. */
   readonly folder: ListFolder
   readonly #pair: SigningPair
-  #notary: Notary | undefined
+  #networkSignatures: NetworkSignatures | undefined
   readonly #listeners = new Set<{ readonly listener: () => void }>()
   readonly #machine: ListMachine
   /** The folder beside the key, and those in the state folders of nodes. */
@@ -98,7 +98,7 @@ export class OwnDevice {
 
   /** Records that our list was merged with the list of device `id`, which is not in doubt itself. */
   handleCompared(id: string): void {
-    const { devices } = this.list.standing
+    const { devices } = this.list.effectiveRights
     if (this.#isVouchedFor || id === this.id || !devices.has(id)) return
     this.#witnesses.add(id)
     const count = [...this.#witnesses].filter((witness) => devices.has(witness)).length
@@ -129,21 +129,22 @@ export class OwnDevice {
   }
 
   /** Available after prepare(). */
-  get notary(): Notary {
-    if (this.#notary === undefined) throw new UsageError('this needs a node that has been started')
-    return this.#notary
+  get networkSignatures(): NetworkSignatures {
+    if (this.#networkSignatures === undefined)
+      throw new UsageError('this needs a node that has been started')
+    return this.#networkSignatures
   }
 
   /** @throws UsageError if the halves of the key do not belong together. */
   prepare(ciphers: Ciphers): void {
-    if (this.#notary !== undefined) return
+    if (this.#networkSignatures !== undefined) return
     const signatures = signaturesOf(ciphers)
     if (!isEqual(signatures.publicKeyOf(this.#pair.secretKey), this.#pair.publicKey)) {
       throw new UsageError(
         `${this.path} is damaged: restore it, or delete it and pair this machine again`,
       )
     }
-    this.#notary = new Notary(signatures, this.list.network)
+    this.#networkSignatures = new NetworkSignatures(signatures, this.list.network)
   }
 
   /** Reads what other programs of this machine have saved. @throws UsageError if the folder cannot be read. */

@@ -5,11 +5,11 @@ import { fromHex, isUuid, toHex } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { type Device, isDeviceUuid } from '../../../protocol/devices/device.ts'
 import {
+  type EffectiveRights,
   type Former,
   type Granted,
   type KeyHolder,
   SHORT_ID_DIGITS,
-  type Standing,
 } from '../../../protocol/devices/effective-rights.ts'
 import { KEY_ONLY, OWNER, type Right } from '../../../protocol/devices/rights.ts'
 import { internalsOf } from '../../base/internals.ts'
@@ -77,7 +77,7 @@ export class Rights {
 
   /** Whether the device list is enforced: actions without the right are refused, and names are verified. It never turns false again. */
   get isEnforced(): boolean {
-    return this.#gate?.standing.isEnforced ?? false
+    return this.#gate?.effectiveRights.isEnforced ?? false
   }
 
   /** The key of this node, listed or not. Undefined without a device key. */
@@ -92,20 +92,22 @@ export class Rights {
 
   /** The ids of the listed devices, and of the revoked ones. */
   get deviceIds(): string[] {
-    const standing = this.#gate?.standing
-    return standing === undefined ? [] : [...standing.devices.keys(), ...standing.revoked.keys()]
+    const effectiveRights = this.#gate?.effectiveRights
+    return effectiveRights === undefined
+      ? []
+      : [...effectiveRights.devices.keys(), ...effectiveRights.revoked.keys()]
   }
 
   /** The revoked devices that were listed, by their ids. */
   get formers(): ReadonlyMap<string, Former> {
-    return this.#gate?.standing.formers ?? new Map()
+    return this.#gate?.effectiveRights.formers ?? new Map()
   }
 
   /** Whether a node name belonged to the revoked device `former`, and no listed device other than its replacement has that name too. */
   wasOf(former: Former, name: string): boolean {
     const isOf = (device: Pick<Former, 'name' | 'nodes'>): boolean =>
       name.split('/', 1)[0] === device.name || device.nodes.includes(name)
-    const listed = [...(this.#gate?.standing.devices.values() ?? [])]
+    const listed = [...(this.#gate?.effectiveRights.devices.values() ?? [])]
     const isSuccessor = (device: Granted): boolean =>
       former.isReplaced && device.name === former.name
     return isOf(former) && listed.every((device) => !isOf(device) || isSuccessor(device))
@@ -113,14 +115,16 @@ export class Rights {
 
   /** Whether an actor has a right. Until the list is enforced, every actor that is not revoked has all rights. It never warns. */
   allows({ device }: Actor, right: Right, name: string): boolean {
-    const standing = this.#gate?.standing
-    if (standing === undefined) return true
-    return standing.isEnforced ? standing.allows(device, right, name) : !standing.isRevoked(device)
+    const effectiveRights = this.#gate?.effectiveRights
+    if (effectiveRights === undefined) return true
+    return effectiveRights.isEnforced
+      ? effectiveRights.allows(device, right, name)
+      : !effectiveRights.isRevoked(device)
   }
 
   /** Whether an actor will be allowed something once the list is enforced. */
   hasRule({ device }: Actor, right: Right, name: string): boolean {
-    return this.#gate?.standing.allows(device, right, name) ?? true
+    return this.#gate?.effectiveRights.allows(device, right, name) ?? true
   }
 
   /**
@@ -129,18 +133,19 @@ export class Rights {
    * @returns undefined if the action is allowed; otherwise a text that names the missing rule, and the command that adds it.
    */
   refusal(actor: Actor, right: Right, name: string): string | undefined {
-    const standing = this.#gate?.standing
+    const effectiveRights = this.#gate?.effectiveRights
     const own = this.#gate?.holder
     // A revoked node has no device, and no peers.
-    const holder = actor.device ?? (standing?.isRevoked(own) ? own : undefined)
-    if (standing === undefined || standing.allows(holder, right, name)) return undefined
+    const holder = actor.device ?? (effectiveRights?.isRevoked(own) ? own : undefined)
+    if (effectiveRights === undefined || effectiveRights.allows(holder, right, name))
+      return undefined
     const code = this.allows({ device: holder }, right, name) ? 'would-refuse' : 'forbidden'
     const topic = `${holder?.id.slice(0, SHORT_ID_DIGITS)} ${holder?.via} ${right} ${actor.address ?? name}`
     const now = this.#node.clock.now()
     this.#complaints ??= new RecentMap(COMPLAINTS_MAX)
     let complaint = this.#complaints.get(topic)
     if (complaint?.code !== code || now >= complaint.quietUntil) {
-      const text = explain(standing, { device: holder, address: actor.address }, right, name)
+      const text = explain(effectiveRights, { device: holder, address: actor.address }, right, name)
       complaint = { holder, right, name, code, text, quietUntil: now + QUIET_MS }
       this.#complaints.set(topic, complaint)
       this.#complain(topic, complaint)
@@ -163,13 +168,13 @@ export class Rights {
 
   /** The present entry of an actor in the list. Undefined if it has no listed key. */
   deviceOf({ device }: Actor): Device | undefined {
-    return this.#gate?.standing.deviceOf(device)
+    return this.#gate?.effectiveRights.deviceOf(device)
   }
 
   /** The name under which peers see an actor's node that calls itself `name`. Unchanged if the list lets the actor use that name. */
   nameOf({ device }: Actor, name: string): string {
-    const standing = this.#gate?.standing
-    return standing?.isEnforced ? standing.nameOf(device, name) : name
+    const effectiveRights = this.#gate?.effectiveRights
+    return effectiveRights?.isEnforced ? effectiveRights.nameOf(device, name) : name
   }
 
   /** Calls back soon after each change of the list. @returns a function that ends this. */
@@ -194,23 +199,31 @@ export class Rights {
   signAsHolder(label: string, data: Uint8Array): Signed | undefined {
     if (this.#gate === undefined) return undefined
     const { device } = this.#gate
-    return { signer: device.id, signature: toHex(device.notary.sign(device.pair(), label, data)) }
+    return {
+      signer: device.id,
+      signature: toHex(device.networkSignatures.sign(device.pair(), label, data)),
+    }
   }
 
   /** Verifies an untrusted result of sign(). @returns the signer, whatever its rights are; undefined if the signature is invalid. */
   signerOf(label: string, data: Uint8Array, { signer, signature }: Signed): Actor | undefined {
     const isWellFormed = /^[\da-f]{64}$/.test(signer) && /^[\da-f]{128}$/.test(signature)
     const isGenuine =
-      isWellFormed && this.#gate?.device.notary.verify(signer, label, data, fromHex(signature))
+      isWellFormed &&
+      this.#gate?.device.networkSignatures.verify(signer, label, data, fromHex(signature))
     return isGenuine ? { device: { id: signer, via: undefined } } : undefined
   }
 
   /** The list has changed: ends the problems that it has solved. */
   reconsider(): void {
-    const standing = this.#gate?.standing
+    const effectiveRights = this.#gate?.effectiveRights
     for (const [topic, { holder, right, name, code }] of this.#complaints ?? []) {
-      const isOutdated = code === 'would-refuse' && standing?.isEnforced
-      if (!isOutdated && !standing?.isRevoked(holder) && !standing?.allows(holder, right, name))
+      const isOutdated = code === 'would-refuse' && effectiveRights?.isEnforced
+      if (
+        !isOutdated &&
+        !effectiveRights?.isRevoked(holder) &&
+        !effectiveRights?.allows(holder, right, name)
+      )
         continue
       this.#forget(topic, code)
     }
@@ -219,7 +232,7 @@ export class Rights {
   /** Ends the `would-refuse` problems about nodes without a device key. Call it once all of them have got a key. */
   forgetKeyOnly(): void {
     for (const [topic, { holder, code }] of this.#complaints ?? []) {
-      if (code === 'would-refuse' && this.#gate?.standing.deviceOf(holder) === undefined)
+      if (code === 'would-refuse' && this.#gate?.effectiveRights.deviceOf(holder) === undefined)
         this.#forget(topic, code)
     }
   }
@@ -230,7 +243,7 @@ export class Rights {
   }
 
   #complain(topic: string, { holder, code, text }: Complaint): void {
-    const subject = this.#gate?.standing.deviceOf(holder)?.name ?? KEY_ONLY
+    const subject = this.#gate?.effectiveRights.deviceOf(holder)?.name ?? KEY_ONLY
     const severity = code === 'forbidden' ? 'problem' : 'warning'
     const message = code === 'forbidden' ? text : `after lyre devices enforce, ${text}`
     this.#warnings ??= new Warnings(this.#node)
@@ -239,13 +252,18 @@ export class Rights {
   }
 }
 
-function explain(standing: Standing, actor: Actor, right: Right, name: string): string {
+function explain(
+  effectiveRights: EffectiveRights,
+  actor: Actor,
+  right: Right,
+  name: string,
+): string {
   const { device: holder, address } = actor
-  const granted = holder && standing.devices.get(holder.id)
+  const granted = holder && effectiveRights.devices.get(holder.id)
   const act = right === 'join' ? right : `${right} ${quoted(name)}`
   const allow = (role: string): string => `lyre allow ${quoted(role)} ${act}`
-  if (standing.isRevoked(holder)) {
-    return `${standing.revoked.get(holder?.id ?? '')} may not ${act}, because it is revoked`
+  if (effectiveRights.isRevoked(holder)) {
+    return `${effectiveRights.revoked.get(holder?.id ?? '')} may not ${act}, because it is revoked`
   }
   if (granted === undefined && right === 'join') {
     const who = address === undefined ? 'a node' : `the machine at ${address}`
@@ -258,8 +276,10 @@ function explain(standing: Standing, actor: Actor, right: Right, name: string): 
   const addTo = (place: string): string =>
     `Add "${right}": [${JSON.stringify(name)}] to ${place} in the project file`
   const via = holder?.via
-  if (via !== undefined && !standing.has(via, right, name)) {
-    const hasProject = [...standing.devices.values()].some(({ roles }) => roles.some(isProgramRole))
+  if (via !== undefined && !effectiveRights.has(via, right, name)) {
+    const hasProject = [...effectiveRights.devices.values()].some(({ roles }) =>
+      roles.some(isProgramRole),
+    )
     const advice = hasProject ? addTo(`the role ${via}`) : `An owner adds it with: ${allow(via)}`
     return `a ${via} of ${granted.name} may not ${act}: the role ${via} lacks that rule. ${advice}`
   }

@@ -26,7 +26,7 @@ export function connectInproc(
   host: Host,
   { name, handlers }: { readonly name: string; readonly handlers: StreamHandlers },
 ): Stream {
-  const near = new Pipe(host)
+  const near = new InprocStream(host)
   near.handlers = handlers
   near.push(() => {
     const accept = listening.get(host)?.get(name)
@@ -34,7 +34,7 @@ export function connectInproc(
       near.finish(`nobody listens at inproc://${name}`)
       return
     }
-    const far = new Pipe(host)
+    const far = new InprocStream(host)
     far.other = near
     near.other = far
     far.handlers = accept(far)
@@ -44,14 +44,14 @@ export function connectInproc(
 }
 
 /** One end of an in-process stream. Its events are delivered in the next turn of the event loop, and held back while it is paused. */
-class Pipe implements Stream {
+class InprocStream implements Stream {
   readonly localAddress = ''
   readonly remoteAddress = ''
   readonly #host: Host
   #waiting: (() => void)[] = []
   #isPaused = false
   #isDue = false
-  other: Pipe | undefined
+  other: InprocStream | undefined
   /** Undefined after the end. */
   handlers: StreamHandlers | undefined
   /** Bytes that the other end has not read. */

@@ -23,11 +23,11 @@ import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { Membership } from '../security/membership.ts'
 import { LogOutlets, type OutletsNode } from './log-outputs.ts'
 import type { LogSenderDiagnostics } from './pub-socket-sender.ts'
-import { Pacer } from './stream-backpressure.ts'
+import { StreamBackpressure } from './stream-backpressure.ts'
 import { Traces } from './trace-rate-limit.ts'
 
 /** The node and the settings of its log. */
-export interface ObserverOptions {
+export interface EventLoggerOptions {
   readonly uuid: Uuid
   readonly name: string
   /** Undefined without the option `state`. */
@@ -47,7 +47,7 @@ export interface ObserverOptions {
 }
 
 /** The callbacks from the log to its node. */
-export interface ObserverHandlers extends OutletsNode {
+export interface EventLoggerHandlers extends OutletsNode {
   warn(warning: WarningEvent): void
   /** The current peers, and counts since the last call. */
   status(): Status
@@ -143,15 +143,15 @@ interface Collecting {
 }
 
 /** The log of one node. */
-export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
+export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   readonly #host: Host
-  readonly #options: ObserverOptions
-  readonly #handlers: ObserverHandlers
+  readonly #options: EventLoggerOptions
+  readonly #handlers: EventLoggerHandlers
   #level: LogLevel | 'off'
   /** Created when the level is first above `off`. Undefined without `publish`. */
   #outlets: LogOutlets | undefined
   /** Applies backpressure to the lines that are piped into logStream(). Created together with `#outlets`. */
-  #pacer: Pacer | undefined
+  #backpressure: StreamBackpressure | undefined
   /** Undefined unless the node is started. */
   #endpoint: string | undefined
   /** Peers that collect logs, and this node if it does. */
@@ -175,7 +175,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   /** A field keeps this handler alive, because the host holds it only weakly. */
   readonly #endHandler = (end: ProcessEnd): void => this.#handleEnd(end)
 
-  constructor(host: Host, options: ObserverOptions, handlers: ObserverHandlers) {
+  constructor(host: Host, options: EventLoggerOptions, handlers: EventLoggerHandlers) {
     this.#host = host
     this.#options = options
     this.#handlers = handlers
@@ -220,7 +220,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
 
   /** The node is about to leave. @returns a test of whether its collectors have all records, or undefined if there is no need to wait. */
   finish(): (() => boolean) | undefined {
-    this.#pacer?.flush()
+    this.#backpressure?.flush()
     if (this.#isWanted('info', 'stop')) this.#record('info', 'stop', {})
     const outlets = this.#outlets
     outlets?.finish()
@@ -369,7 +369,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     const options = { uuid, name, epoch, level, recordsMax, bytesMax, membership }
     const outlets = new LogOutlets(this.#host, options, this.#handlers)
     this.#outlets = outlets
-    this.#pacer = new Pacer(this.#handlers.exchange, {
+    this.#backpressure = new StreamBackpressure(this.#handlers.exchange, {
       clock: this.#host.clock,
       diagnostics: () => outlets.diagnostics(),
       isDelivered: () => outlets.isSent,
@@ -455,7 +455,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   /** Logs an uncaught exception or the exit of the process, so that the log shows why the program died. */
   #handleEnd(end: ProcessEnd): void {
     if (end.type === 'exception') {
-      this.#pacer?.flush()
+      this.#backpressure?.flush()
       this.#hasCrashed = true
       // The program may have an `uncaughtException` handler and keep running.
       this.#host.clock.defer(() => {
@@ -469,7 +469,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
       return
     }
 
-    this.#pacer?.close()
+    this.#backpressure?.close()
     const { code } = end
     if (this.#endpoint !== undefined && !(this.#hasCrashed && code !== 0)) {
       const text = `the process has ended with exit code ${code}, without stop()`

@@ -6,7 +6,7 @@ import type { Clock } from '../../host/host.ts'
 import { LogExchange } from './log-channel.ts'
 import type { LogSenderDiagnostics } from './pub-socket-sender.ts'
 
-/** What the pacer needs of the log of its node. */
+/** What the StreamBackpressure needs of the log of its node. */
 export interface PacedLog {
   readonly clock: Pick<Clock, 'now' | 'timer'>
   diagnostics(): LogSenderDiagnostics
@@ -40,10 +40,10 @@ interface Reader {
   readonly timeoutMs: number
 }
 
-const pacers = new WeakMap<LogExchange, Pacer>()
+const backpressures = new WeakMap<LogExchange, StreamBackpressure>()
 
 /** Queues the lines of all streams of one node together, because they share its collectors. */
-export class Pacer {
+export class StreamBackpressure {
   readonly #log: PacedLog
   readonly #waiters: (() => void)[] = []
   readonly #lines = new Queue<PacedLine>()
@@ -54,16 +54,16 @@ export class Pacer {
   #isWaiting = false
   #isClosed = false
 
-  /** @param exchange the node's log exchange, used as the key under which of() finds this pacer. */
+  /** @param exchange the node's log exchange, used as the key under which of() finds this object. */
   constructor(exchange: LogExchange, log: PacedLog) {
     this.#log = log
-    pacers.set(exchange, this)
+    backpressures.set(exchange, this)
   }
 
   /** Undefined unless `node` is a node that publishes a log. */
-  static of(node: object): Pacer | undefined {
+  static of(node: object): StreamBackpressure | undefined {
     const exchange = LogExchange.of(node)
-    return exchange && pacers.get(exchange)
+    return exchange && backpressures.get(exchange)
   }
 
   get isWaiting(): boolean {

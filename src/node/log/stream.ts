@@ -10,7 +10,7 @@ import { UsageError } from '../../errors.ts'
 import type { WarningNode } from '../reporting/warnings.ts'
 import { isLevelKey, isNameKey, isSeverityKey, levelKeyOf, levelOf } from './foreign-levels.ts'
 import { JsonMembers } from './partial-json-parser.ts'
-import { Pacer } from './stream-backpressure.ts'
+import { StreamBackpressure } from './stream-backpressure.ts'
 
 /** A `Writable` of Node.js for pino and other loggers that write lines of JSON, and for `pipe()`. Its type does not need `@types/node`. */
 export interface LogStream extends EventEmitter {
@@ -86,7 +86,7 @@ export function logSink(
   }
 
   let isPaced = false
-  let pacer: Pacer | undefined
+  let backpressure: StreamBackpressure | undefined
   const log = (line: Line) => {
     const { level, text, fields } = recordOf(line, messageKey)
     const has = Object.keys(fields).length > 0
@@ -100,10 +100,10 @@ export function logSink(
       const line = begun.members ? extended(begun, last, messageKey) : { text: begun.text + last }
       begun = { text: '' }
       if (line.text.trim() === '') return
-      // Look for the pacer again, because the node's log level may be turned on after the pipe has begun.
-      if (isPaced) pacer ??= Pacer.of(lyre)
-      if (pacer === undefined) log(line)
-      else pacer.add({ chars: line.text.length, log: () => log(line) })
+      // Look for the StreamBackpressure again, because the node's log level may be turned on after the pipe has begun.
+      if (isPaced) backpressure ??= StreamBackpressure.of(lyre)
+      if (backpressure === undefined) log(line)
+      else backpressure.add({ chars: line.text.length, log: () => log(line) })
     }
 
     return {
@@ -125,9 +125,9 @@ export function logSink(
       isPaced = true
     },
     get isWaiting() {
-      return pacer?.isWaiting === true
+      return backpressure?.isWaiting === true
     },
-    afterWait: (callback) => pacer?.afterWait(callback),
+    afterWait: (callback) => backpressure?.afterWait(callback),
   }
 }
 

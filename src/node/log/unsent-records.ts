@@ -51,7 +51,7 @@ interface UnsentRecordsNode {
 }
 
 /** Exponential backoff between writes. */
-class Backoff {
+class WriteBackoff {
   #beganAt = -NEVER
   #ms = 0
 
@@ -82,9 +82,9 @@ export class UnsentRecords {
   #hasSevere = false
   /** Whether the last write ran in the background, and so may still be in progress. */
   #isPending = false
-  readonly #backoff = new Backoff()
+  readonly #backoff = new WriteBackoff()
   /** The backoff for writes of severe records only, so that routine records do not delay saving the first error. */
-  readonly #severeBackoff = new Backoff()
+  readonly #severeBackoff = new WriteBackoff()
 
   constructor(file: UnsentRecordsFile, node: UnsentRecordsNode) {
     const { own, courier, clock, instant } = node

@@ -31,7 +31,7 @@ const ANSWER_MS = 60_000
 const UNREAD_MAX = 4
 
 /** One side of one admission. Close it when it is over. */
-export class Conversation {
+export class AdmissionConversation {
   readonly #node: PairingSide
   readonly #peer: Uuid
   readonly #isOwner: boolean

@@ -2,7 +2,7 @@
 // Spec: device.md 9.
 
 import { cut } from '../../../protocol/base/bytes.ts'
-import { Intake } from '../../../protocol/devices/device-list.ts'
+import { IncomingEntries } from '../../../protocol/devices/device-list.ts'
 import { unpackEntries } from '../../../protocol/devices/list-entries.ts'
 import { TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import { UsageError } from '../../errors.ts'
@@ -17,7 +17,7 @@ import {
 import { OwnDevice } from '../devices/own-device.ts'
 import { placeOf, readKeyFile, writeKeyFile } from '../security/key-file.ts'
 import { copyOfKey, type NetworkKey, parseAsNewcomer } from '../security/network-key.ts'
-import type { Conversation } from './admission-conversation.ts'
+import type { AdmissionConversation } from './admission-conversation.ts'
 import type { Admitted } from './admission-owner.ts'
 
 /** The newcomer's options for an admission. */
@@ -43,7 +43,7 @@ export interface Joined {
 /** Resolves when everything is on the disk. @throws PairingError or TimeoutError if the owner fails; UsageError if this side does. */
 export async function joinAsDevice(
   { host, ciphers }: { readonly host: Host; readonly ciphers: Ciphers },
-  conversation: Conversation,
+  conversation: AdmissionConversation,
   joining: Joining,
 ): Promise<Joined> {
   const { keyPath, deviceKey: path = findDevicePath(host.storage, keyPath) } = joining
@@ -63,7 +63,11 @@ export async function joinAsDevice(
       network,
     )
     device.prepare(ciphers)
-    const signature = device.notary.sign(device.pair(), 'ADMISSION', conversation.challenge)
+    const signature = device.networkSignatures.sign(
+      device.pair(),
+      'ADMISSION',
+      conversation.challenge,
+    )
     conversation.send({
       type: 'device',
       id: device.id,
@@ -76,10 +80,10 @@ export async function joinAsDevice(
   const key = parseAsNewcomer(message.keyText, joining.formerKey)
   joining.check?.(network, key)
 
-  const intake = new Intake(device.list, device.notary)
-  for (const bytes of unpackEntries(message.entries)) intake.take(bytes)
-  intake.finish()
-  const granted = device.list.standing.devices.get(device.id)
+  const incoming = new IncomingEntries(device.list, device.networkSignatures)
+  for (const bytes of unpackEntries(message.entries)) incoming.take(bytes)
+  incoming.finish()
+  const granted = device.list.effectiveRights.devices.get(device.id)
   if (granted === undefined) {
     throw new UsageError('the other machine is no owner any more, so its grant does not count')
   }
@@ -88,7 +92,7 @@ export async function joinAsDevice(
   device.folder.write(device.list.entries.values())
   if (device.folder.damaged.size > 0) await device.folder.save()
   writeDeviceKey(host.storage, path, { ...device.pair(), network })
-  writeKeyFile(host.storage, keyPath, copyOfKey(key, device.list.standing.isEnforced))
+  writeKeyFile(host.storage, keyPath, copyOfKey(key, device.list.effectiveRights.isEnforced))
   const { folder, name: next } = placeOf(host.storage, nextPathOf(path))
   await host.disk?.rm(`${folder.path}/${next}`, { force: true }).catch(() => {})
 

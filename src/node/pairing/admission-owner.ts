@@ -9,7 +9,7 @@ import { type Description, ListEditor } from '../devices/list-editor.ts'
 import { OwnDevice } from '../devices/own-device.ts'
 import { asOfNow, findKey } from '../security/key-file.ts'
 import { formatForNewcomer, NetworkKey } from '../security/network-key.ts'
-import type { Conversation } from './admission-conversation.ts'
+import type { AdmissionConversation } from './admission-conversation.ts'
 
 /** The keys of a machine that admits others. */
 export interface OwnerKeys {
@@ -45,7 +45,7 @@ export function networkKeyOf(host: Host, { networkKey }: OwnerKeys): NetworkKey 
 }
 
 /** An owner that admits machines. */
-export class Admitter {
+export class AdmissionOwner {
   readonly editor: ListEditor
   /** The public half of the recovery key. */
   readonly network: string
@@ -53,14 +53,14 @@ export class Admitter {
   readonly #keyText: string
 
   /** @throws UsageError unless this machine is an owner. */
-  static async open(host: Host, keys: OwnerKeys): Promise<Admitter> {
+  static async open(host: Host, keys: OwnerKeys): Promise<AdmissionOwner> {
     const key = networkKeyOf(host, keys)
     const device = OwnDevice.find(host, key, keys.deviceKey)
     if (device === undefined) {
       throw new UsageError('this machine has no list of devices: begin one with lyre devices init')
     }
     device.prepare(await host.ciphers())
-    return new Admitter(device, formatForNewcomer(key))
+    return new AdmissionOwner(device, formatForNewcomer(key))
   }
 
   private constructor(device: OwnDevice, keyText: string) {
@@ -77,18 +77,18 @@ export class Admitter {
    * @throws PairingError or TimeoutError if the newcomer fails; UsageError if this side does.
    */
   async admit(
-    conversation: Conversation,
+    conversation: AdmissionConversation,
     describe: Describe,
     granted?: (id: string) => void,
   ): Promise<Admitted> {
-    const { notary, list } = this.#device
+    const { networkSignatures, list } = this.#device
     // Up to two renewals, because the newcomer's first replacement key may be left over from an earlier admission.
     for (const isRenewal of [false, true, true]) {
       conversation.send({ type: 'ask', network: this.network, isRenewal })
       const { id, signature, name: requestedName } = await conversation.receive('device')
-      if (!notary.verify(id, 'ADMISSION', conversation.challenge, signature)) break
+      if (!networkSignatures.verify(id, 'ADMISSION', conversation.challenge, signature)) break
 
-      const { devices, revoked } = this.editor.standing
+      const { devices, revoked } = this.editor.effectiveRights
       const description = revoked.has(id) ? undefined : describe(devices.get(id), requestedName)
       if (description === undefined) continue
 

@@ -31,11 +31,11 @@ import {
   needsDeviceKey,
   parseAsNewcomer,
 } from '../security/network-key.ts'
-import { Conversation, type PairingSide } from './admission-conversation.ts'
+import { AdmissionConversation, type PairingSide } from './admission-conversation.ts'
 import { joinAsDevice } from './admission-newcomer.ts'
 import {
+  AdmissionOwner,
   type Admitted,
-  Admitter,
   type Describe,
   networkKeyOf,
   type OwnerKeys,
@@ -130,7 +130,7 @@ export interface JoinedMachine {
 }
 
 /** Admits the newcomer that has proved the code. */
-type Admit = (conversation: Conversation) => Promise<Admitted>
+type Admit = (conversation: AdmissionConversation) => Promise<Admitted>
 
 /** Starts a pairing. It is not a method, because programs only get pairings that have already started. */
 let startPairing: (pairing: Pairing) => Promise<void>
@@ -221,7 +221,7 @@ export class Pairing extends EventEmitter<PairingEvents> {
     }
     if (effect.type === 'proved') {
       this.#admitting = this.#handleProved(
-        new Conversation(this.#side, effect.uuid, 'owner'),
+        new AdmissionConversation(this.#side, effect.uuid, 'owner'),
         effect.key,
       )
       return
@@ -233,7 +233,7 @@ export class Pairing extends EventEmitter<PairingEvents> {
     })
   }
 
-  async #handleProved(conversation: Conversation, key: Uint8Array): Promise<void> {
+  async #handleProved(conversation: AdmissionConversation, key: Uint8Array): Promise<void> {
     conversation.useKey(key)
     try {
       const device = await conversation.run(() => (this.#admit as Admit)(conversation))
@@ -315,8 +315,8 @@ async function admitOf(host: Host, options: PairingOptions): Promise<Admit | und
   checkRoles(roles ?? [])
   checkNodes(nodes ?? [])
 
-  const admitter = await Admitter.open(host, options)
-  if (replace && admitter.editor.find(name).isOwner) {
+  const admissionOwner = await AdmissionOwner.open(host, options)
+  if (replace && admissionOwner.editor.find(name).isOwner) {
     throw new UsageError(`${name} is an owner, which only lyre devices recover replaces`)
   }
 
@@ -330,7 +330,7 @@ async function admitOf(host: Host, options: PairingOptions): Promise<Admit | und
     if (listed !== undefined && listed.name !== name) return undefined
 
     // A machine that is already listed under this name is repeating an interrupted pairing, so it replaces no device.
-    const replaced = replace && listed === undefined ? admitter.editor.find(name) : undefined
+    const replaced = replace && listed === undefined ? admissionOwner.editor.find(name) : undefined
     const before = listed ?? replaced ?? { roles: [], nodes: [] }
     return {
       name,
@@ -341,7 +341,7 @@ async function admitOf(host: Host, options: PairingOptions): Promise<Admit | und
     }
   }
 
-  return (conversation) => admitter.admit(conversation, describe)
+  return (conversation) => admissionOwner.admit(conversation, describe)
 }
 
 /** Implements pairWith(). */
@@ -389,7 +389,7 @@ export async function pairAt(
   })
 
   const { saveTo: keyPath, deviceKey } = options
-  const join = async (conversation: Conversation): Promise<NetworkKey> => {
+  const join = async (conversation: AdmissionConversation): Promise<NetworkKey> => {
     if (keyPath === undefined) {
       throw new UsageError(
         'pairWith() needs the option saveTo, because this machine is to become a device',
@@ -431,13 +431,13 @@ function outcomeOf(
     join,
   }: {
     readonly signal: AbortSignal | undefined
-    readonly join: (conversation: Conversation) => Promise<NetworkKey>
+    readonly join: (conversation: AdmissionConversation) => Promise<NetworkKey>
   },
 ): Promise<PlainOutcome | NetworkKey> {
   return new Promise((resolve, reject) => {
     const run = new PairingNode<PairingOutcome>(node, newcomer, (outcome) => {
       if (outcome.type !== 'proved') return end(() => resolve(outcome))
-      const conversation = new Conversation(node, outcome.uuid, 'newcomer')
+      const conversation = new AdmissionConversation(node, outcome.uuid, 'newcomer')
       conversation.useKey(outcome.key)
       conversation
         .run(() => join(conversation))

@@ -24,7 +24,7 @@ export interface PrometheusRegistry {
 }
 
 /** One node in a registry. */
-class Registered {
+class RegisteredNode {
   readonly labels: MetricLabels
   readonly #lyre: Lyre
   #seen: Metrics | undefined
@@ -46,13 +46,13 @@ class Registered {
 }
 
 /** One metric, in the form that a registry reads. */
-class Collector {
+class PrometheusCollector {
   readonly name: string
   readonly type: MetricMeaning['type']
   readonly #metric: MetricName
-  readonly #nodes: ReadonlyMap<Lyre, Registered>
+  readonly #nodes: ReadonlyMap<Lyre, RegisteredNode>
 
-  constructor(name: MetricName, nodes: ReadonlyMap<Lyre, Registered>) {
+  constructor(name: MetricName, nodes: ReadonlyMap<Lyre, RegisteredNode>) {
     this.name = name
     this.type = METRICS[name].type
     this.#metric = name
@@ -77,8 +77,8 @@ class Collector {
 
 /** What Lyre has added to one registry. */
 interface Registration {
-  readonly nodes: Map<Lyre, Registered>
-  readonly collectors: ReadonlyMap<MetricName, Collector>
+  readonly nodes: Map<Lyre, RegisteredNode>
+  readonly collectors: ReadonlyMap<MetricName, PrometheusCollector>
 }
 
 const registrations = new WeakMap<PrometheusRegistry, Registration>()
@@ -94,9 +94,9 @@ function registrationOf(registry: PrometheusRegistry): Registration | undefined 
 }
 
 function register(registry: PrometheusRegistry): Registration {
-  const nodes = new Map<Lyre, Registered>()
+  const nodes = new Map<Lyre, RegisteredNode>()
   const names = Object.keys(METRICS) as MetricName[]
-  const collectors = new Map(names.map((name) => [name, new Collector(name, nodes)]))
+  const collectors = new Map(names.map((name) => [name, new PrometheusCollector(name, nodes)]))
   for (const collector of collectors.values()) registry.registerMetric(collector as never)
   const registration = { nodes, collectors }
   registrations.set(registry, registration)
@@ -124,7 +124,7 @@ export function registerMetrics(
   const registration = registrationOf(registry) ?? register(registry)
   const { nodes, collectors } = registration
   if (nodes.has(lyre)) throw new UsageError('this registry already has the metrics of this node')
-  const keyOf = ({ labels }: Pick<Registered, 'labels'>) =>
+  const keyOf = ({ labels }: Pick<RegisteredNode, 'labels'>) =>
     JSON.stringify(Object.entries(labels).sort())
   if ([...nodes.values()].some((other) => keyOf(other) === keyOf({ labels }))) {
     throw new UsageError(
@@ -132,7 +132,7 @@ export function registerMetrics(
     )
   }
 
-  const node = new Registered(lyre, labels)
+  const node = new RegisteredNode(lyre, labels)
   nodes.set(lyre, node)
 
   return () => {

@@ -5,7 +5,7 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { HeardEvent, LyreEvent } from '../reporting/events.ts'
 
 /** Tracks the peers that were last reported to the application as evasive or silent. */
-export class QuietPeers {
+export class HeardEvents {
   readonly #uuids = new Set<Uuid>()
   readonly #peerOf: (uuid: Uuid) => Peer | undefined
   readonly #emit: (event: HeardEvent) => void

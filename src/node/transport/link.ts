@@ -222,7 +222,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   /** Closes the link if the other side is late: poll() then returns `closed`. */
   abstract handleTimeout(now: number): void
   /** Restarts the deadline, because the silence came from this node not reading. */
-  abstract excuse(now: number): void
+  abstract restartDeadline(now: number): void
 
   /**
    * Asks the other side to confirm everything that was written so far.

@@ -16,7 +16,7 @@ import { HandshakeFailures } from './handshake-failures.ts'
 import { InboxPorts, type PortRange } from './inbox-ports.ts'
 import type { ContactWith, CreateLink, Link, LinkEvent, LinkOptions, LinkOwner } from './link.ts'
 import { PendingDials } from './pending-dials.ts'
-import { FairTurns } from './read-fairness.ts'
+import { ReadFairness } from './read-fairness.ts'
 import { countMessage } from './traffic-counters.ts'
 import { UnreadMemory, worstOf } from './unread-memory.ts'
 import { zmtpLinks } from './zmtp-link.ts'
@@ -80,7 +80,7 @@ export class Mesh {
   readonly #counters = new Map<string, number>()
   readonly #handshakes: FairSlots<ConnectionId>
   readonly #failures = new HandshakeFailures()
-  readonly #turns: FairTurns<Link>
+  readonly #readFairness: ReadFairness<Link>
   readonly #unread: UnreadMemory
   /** Inboxes, by their address. */
   readonly #servers = new Map<string, StreamServer>()
@@ -111,7 +111,7 @@ export class Mesh {
     this.#handshakes = new FairSlots(options.handshakesMax)
     this.#unread = new UnreadMemory(options.unreadBytesMax)
     this.#confirmationRequests = new ConfirmationRequests(host, options.keptBytesMax)
-    this.#turns = new FairTurns(host.clock, (links) => {
+    this.#readFairness = new ReadFairness(host.clock, (links) => {
       const now = host.clock.now()
       for (const link of links) if (link.live) this.#readOn(link, now)
     })
@@ -229,7 +229,7 @@ export class Mesh {
       link.resuming = false
       link.held = false
       const now = this.#host.clock.now()
-      link.excuse(now)
+      link.restartDeadline(now)
       this.#readOn(link, now)
     })
   }
@@ -245,7 +245,7 @@ export class Mesh {
   handleTimeout(now: number): void {
     if (now < this.#wakeAt) return
     const isLate = now - this.#wakeAt > LATE_MS
-    if (isLate) this.#pendingDials.excuse(now)
+    if (isLate) this.#pendingDials.restartDeadlines(now)
     for (const link of this.#pendingDials.late(now)) {
       this.#remove(link)
       link.stream.destroy()
@@ -253,7 +253,7 @@ export class Mesh {
     }
     this.#wakeAt = this.#pendingDials.pollTimeout()
     for (const link of [...this.#timed]) {
-      if (isLate) link.excuse(now)
+      if (isLate) link.restartDeadline(now)
       link.handleTimeout(now)
       this.#read(link, now)
       if (this.#timed.has(link)) this.#wakeAt = Math.min(this.#wakeAt, link.pollTimeout())
@@ -317,7 +317,7 @@ export class Mesh {
 
         link.isOpen = true
         this.#pendingDials.remove(link)
-        link.excuse(this.#host.clock.now())
+        link.restartDeadline(this.#host.clock.now())
         this.#flush(link)
       },
       hear: (link) => {
@@ -327,7 +327,7 @@ export class Mesh {
       },
       read: (link, bytes, now) => {
         link.handleBytes(bytes, now)
-        this.#turns.spend(link, bytes)
+        this.#readFairness.spend(link, bytes)
         if (link.held && link.unreadBytes > HELD_BYTES_MAX) this.#pause(link)
         this.#read(link, now)
         this.#account(link, now)
@@ -445,13 +445,13 @@ export class Mesh {
 
   /** Delivers messages until there are no more, the link is held or closed, or its share of the turn is used up. */
   #read(link: Link, now: number): void {
-    const costMax = this.#turns.leftOf(link)
+    const costMax = this.#readFairness.leftOf(link)
     let cost = 0
 
     while (!link.held && !link.resting && link.live) {
       if (cost >= costMax) {
         link.stream.pause()
-        this.#turns.rest(link)
+        this.#readFairness.rest(link)
         break
       }
 
@@ -472,7 +472,7 @@ export class Mesh {
       }
     }
 
-    if (cost > 0) this.#turns.spend(link, cost)
+    if (cost > 0) this.#readFairness.spend(link, cost)
     if (!link.live) return
     link.handleRead(now, this.#options.progressMs)
     if (link.outputBytes > 0) this.#schedule(link)

@@ -21,7 +21,7 @@ export class PendingDials<Link> {
   }
 
   /** Restarts all deadlines after a pause of the process, during which it could not notice completed connections. */
-  excuse(now: number): void {
+  restartDeadlines(now: number): void {
     for (const link of this.#deadlines.keys()) this.add(link, now)
   }
 

@@ -18,7 +18,7 @@ export interface CostedConnection {
 }
 
 /** The current turn, and the connections that wait for the next one. */
-export class FairTurns<Connection extends CostedConnection> {
+export class ReadFairness<Connection extends CostedConnection> {
   readonly #clock: Clock
   readonly #next: (connections: readonly Connection[]) => void
   #turn = 0

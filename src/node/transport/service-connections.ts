@@ -255,7 +255,7 @@ export class ServiceConnections {
 
   /** The machine slept, or the network was interrupted. Dials all targets without a connection now, and extends all deadlines. */
   renew(now: number): void {
-    this.#excuse(now)
+    this.#restartDeadlines(now)
     for (const target of this.#targets.values()) {
       const { line } = target
       target.failureCount = 0
@@ -281,7 +281,7 @@ export class ServiceConnections {
    * late.
    */
   handleTimeout(now: number, dueAt: number): void {
-    if (now - dueAt > LATE_MS) this.#excuse(now)
+    if (now - dueAt > LATE_MS) this.#restartDeadlines(now)
     if (now < this.#wakeAt) return
     for (const line of [...this.#connections.values()]) {
       if (now < line.zmtp.pollTimeout()) continue
@@ -321,8 +321,8 @@ export class ServiceConnections {
     for (const line of [...this.#leaving]) this.#close(line, CLOSED_BY_US)
   }
 
-  #excuse(now: number): void {
-    for (const { zmtp } of this.#connections.values()) zmtp.excuse(now)
+  #restartDeadlines(now: number): void {
+    for (const { zmtp } of this.#connections.values()) zmtp.restartDeadline(now)
   }
 
   #leave(line: OwnConnection, lingerMs: number): void {

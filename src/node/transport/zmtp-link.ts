@@ -262,8 +262,8 @@ class ZmtpLink extends Link {
     this.zmtp.handleTimeout(now)
   }
 
-  excuse(now: number): void {
-    this.zmtp.excuse(now)
+  restartDeadline(now: number): void {
+    this.zmtp.restartDeadline(now)
   }
 
   override stopReading(): void {

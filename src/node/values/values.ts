@@ -265,7 +265,7 @@ export class Values {
       else {
         if (event.type === 'join') this.#peerSubscriptions.add(uuid, subscription)
         else this.#peerSubscriptions.remove(uuid, subscription)
-        this.#own.handleWishes(uuid)
+        this.#own.handleSubscriptions(uuid)
       }
       if (this.#own.isPending(uuid)) this.#send(uuid)
     } else if (event.type === 'exit') this.#peerSubscriptions.handleExit(event.peer.uuid)

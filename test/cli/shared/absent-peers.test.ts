@@ -1,7 +1,7 @@
 /** People who leave, return or are ignored. */
 
 import t from 'tap'
-import { Presence, personOf } from '../../../cli/shared/absent-peers.ts'
+import { AbsentPeers, personOf } from '../../../cli/shared/absent-peers.ts'
 import type { Peer } from '../../../src/index.ts'
 
 const ID = 'a1'.repeat(16)
@@ -20,50 +20,54 @@ function peer(digit: string, name: string, id?: string): Peer {
 const goodbye = { cause: 'goodbye', at: 0, text: 'ada exits' } as const
 
 t.test('a person with a new name is recognised, and no goodbye is reported', async (t) => {
-  const presence = new Presence()
+  const absentPeers = new AbsentPeers()
   const ada = peer('a', 'ada', ID)
-  t.equal(presence.postpone(ada, goodbye), true)
-  t.match(presence.takeFormer(peer('b', 'eva', ID)), { peer: { name: 'ada' }, reported: false })
-  t.same(presence.takeDepartures(10_000), [])
-  t.equal(presence.takeFormer(peer('c', 'eva', ID)), undefined, 'each departure counts once')
+  t.equal(absentPeers.postpone(ada, goodbye), true)
+  t.match(absentPeers.takeFormer(peer('b', 'eva', ID)), { peer: { name: 'ada' }, reported: false })
+  t.same(absentPeers.takeDepartures(10_000), [])
+  t.equal(absentPeers.takeFormer(peer('c', 'eva', ID)), undefined, 'each departure counts once')
 })
 
 t.test('a person who does not come back is reported once, a little later', async (t) => {
-  const presence = new Presence()
-  presence.postpone(peer('a', 'ada', ID), goodbye)
-  t.same(presence.takeDepartures(500), [])
-  t.match(presence.takeDepartures(2_000), [{ text: 'ada exits', at: 0 }])
-  t.same(presence.takeDepartures(9_000), [])
-  t.match(presence.takeFormer(peer('b', 'eva', ID)), { reported: true }, 'who comes later, too')
+  const absentPeers = new AbsentPeers()
+  absentPeers.postpone(peer('a', 'ada', ID), goodbye)
+  t.same(absentPeers.takeDepartures(500), [])
+  t.match(absentPeers.takeDepartures(2_000), [{ text: 'ada exits', at: 0 }])
+  t.same(absentPeers.takeDepartures(9_000), [])
+  t.match(absentPeers.takeFormer(peer('b', 'eva', ID)), { reported: true }, 'who comes later, too')
 })
 
 t.test('an exit is reported at once if the peer cannot return', async (t) => {
-  const presence = new Presence()
-  t.equal(presence.postpone(peer('a', 'ada'), goodbye), false, 'it has no stable id')
-  t.equal(presence.postpone(peer('a', 'ada', 'no id'), goodbye), false)
-  t.equal(presence.postpone(peer('a', 'ada', ID), { ...goodbye, cause: 'link' }), false)
+  const absentPeers = new AbsentPeers()
+  t.equal(absentPeers.postpone(peer('a', 'ada'), goodbye), false, 'it has no stable id')
+  t.equal(absentPeers.postpone(peer('a', 'ada', 'no id'), goodbye), false)
+  t.equal(absentPeers.postpone(peer('a', 'ada', ID), { ...goodbye, cause: 'link' }), false)
   const left = { ...peer('a', 'ada', ID), groups: [] }
-  t.equal(presence.postpone(left, goodbye), false, 'it left its groups before')
-  presence.postpone(peer('a', 'ada', ID), goodbye)
-  t.equal(presence.postpone(peer('b', 'bob', ID), goodbye), false, 'somebody else has the same id')
+  t.equal(absentPeers.postpone(left, goodbye), false, 'it left its groups before')
+  absentPeers.postpone(peer('a', 'ada', ID), goodbye)
+  t.equal(
+    absentPeers.postpone(peer('b', 'bob', ID), goodbye),
+    false,
+    'somebody else has the same id',
+  )
   for (let count = 0; count < 200; count++) {
     const id = String(count).padStart(32, '0')
-    const told = presence.postpone(peer('c', 'carol', id), goodbye)
+    const told = absentPeers.postpone(peer('c', 'carol', id), goodbye)
     t.equal(told, count < 99, 'as many as are remembered can wait')
   }
 })
 
 t.test('an ignored person stays ignored under another name', async (t) => {
-  const presence = new Presence()
+  const absentPeers = new AbsentPeers()
   const ada = peer('a', 'ada', ID)
   const eva = peer('b', 'eva', ID)
-  t.equal(presence.toggleIgnored(ada), true)
-  t.notOk(presence.isIgnored(eva), 'an id alone proves nothing while ada is here')
-  presence.postpone(ada, goodbye)
-  presence.takeFormer(eva)
-  t.ok(presence.isIgnored(eva))
-  t.equal(presence.toggleIgnored(eva), false)
-  t.notOk(presence.isIgnored(eva))
+  t.equal(absentPeers.toggleIgnored(ada), true)
+  t.notOk(absentPeers.isIgnored(eva), 'an id alone proves nothing while ada is here')
+  absentPeers.postpone(ada, goodbye)
+  absentPeers.takeFormer(eva)
+  t.ok(absentPeers.isIgnored(eva))
+  t.equal(absentPeers.toggleIgnored(eva), false)
+  t.notOk(absentPeers.isIgnored(eva))
 })
 
 t.test('a person is recognised by a valid stable id', async (t) => {

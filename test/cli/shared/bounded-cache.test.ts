@@ -1,10 +1,10 @@
 /** A map that cannot grow without end. */
 
 import t from 'tap'
-import { Recent } from '../../../cli/shared/bounded-cache.ts'
+import { BoundedCache } from '../../../cli/shared/bounded-cache.ts'
 
 t.test('entries that are not set again are forgotten', async (t) => {
-  const recent = new Recent<string, number>(3)
+  const recent = new BoundedCache<string, number>(3)
   for (const key of 'abc') recent.set(key, 1)
   t.notOk(recent.hasForgotten)
   for (const key of 'ade') recent.set(key, 2)

@@ -201,9 +201,9 @@ t.test('an unreachable bystander delays no command for one peer or one map', asy
 
 t.test('pipe doubts a late snapshot only if its items have yet to arrive', async (t) => {
   const { run } = await start(t)
-  const isDoubted = async (verb) => {
-    const { json } = await run('pipe', `{"waitForPeers":9,"timeoutMs":3000}\n{"${verb}":true}\n`)
-    t.ok(json.some(({ reply }) => reply === verb))
+  const isDoubted = async (type) => {
+    const { json } = await run('pipe', `{"waitForPeers":9,"timeoutMs":3000}\n{"${type}":true}\n`)
+    t.ok(json.some(({ reply }) => reply === type))
     return json.some(({ code }) => code === 'list-incomplete')
   }
   t.notOk(await isDoubted('peers'))

@@ -10,7 +10,7 @@ interface Parsed {
   readonly settings: Readonly<Record<string, unknown>>
 }
 
-/** Parses `lyre VERB ...` with these variables. */
+/** Parses `lyre SUBCOMMAND ...` with these variables. */
 function parse(
   args: readonly string[],
   variables: Record<string, string> = {},
@@ -94,7 +94,7 @@ t.test('a word that looks like a mistyped flag is refused, with advice', async (
   }
 })
 
-t.test('a flag before an inner verb counts for that, too', async (t) => {
+t.test('a flag before an inner subcommand counts for that, too', async (t) => {
   const look = (...args: string[]) => parse(args, {}, 'look').settings
   t.same(look('--name', 'ada', 'again'), { name: 'ada' })
   t.same(look('--name', 'ada', 'again', '--name', 'eve'), { name: 'eve' })

@@ -48,7 +48,7 @@ t.test('a key that expires becomes permanent only with --expires never', async (
   t.match(door.map.entries(), [{ value: 'Eve', expiresInMs: undefined }])
 })
 
-t.test('a verb fails unless all of it has worked', async (t) => {
+t.test('a subcommand fails unless all of it has worked', async (t) => {
   const { simulation, map, door } = await simulate(t)
   const failures = [
     ['get dors', 1, 'no present node keeps the map dors. The maps here are: doors'],

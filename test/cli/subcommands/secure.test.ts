@@ -40,7 +40,7 @@ t.test('rotate needs a key, and secure a place for it', async (t) => {
   t.match(await lyre(['secure']), { code: 2, errors: /choose a file with --key/ })
 })
 
-t.test('verbs use the key of the user, unless a flag says otherwise', async (t) => {
+t.test('subcommands use the key of the user, unless a flag says otherwise', async (t) => {
   const { variables, file } = homeOf(t)
   await lyre(['secure'], { variables })
   const beaconPort = await freePort()

@@ -2,13 +2,13 @@
 
 import { PassThrough } from 'node:stream'
 import t from 'tap'
-import { Questions } from '../../../cli/terminal/prompts.ts'
+import { Prompts } from '../../../cli/terminal/prompts.ts'
 
 function start() {
   const input = new PassThrough()
   const leaving = new AbortController()
-  const questions = new Questions({ input, errors: new PassThrough() }, leaving.signal)
-  return { input, leaving, ask: () => questions.ask('?') }
+  const prompts = new Prompts({ input, errors: new PassThrough() }, leaving.signal)
+  return { input, leaving, ask: () => prompts.ask('?') }
 }
 
 t.test('each question gets one line, and a huge one is refused', async (t) => {

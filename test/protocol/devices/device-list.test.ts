@@ -10,7 +10,7 @@ import {
   encodeAdmission,
 } from '../../../protocol/devices/enrolment-messages.ts'
 import { isGenuine } from '../../../protocol/devices/list-entries.ts'
-import { Notary } from '../../../protocol/devices/signatures.ts'
+import { NetworkSignatures } from '../../../protocol/devices/signatures.ts'
 import {
   baseOf,
   DESKTOP,
@@ -19,7 +19,7 @@ import {
   grantOf,
   LAPTOP,
   listOf,
-  NOTARY,
+  NETWORK_SIGNATURES,
   PAPER,
   READER,
   revocationOf,
@@ -29,23 +29,23 @@ import {
 import { holds } from '../../support/holds.ts'
 
 const BASE = baseOf()
-const namesOf = ({ standing }: ReturnType<typeof listOf>) =>
-  [...standing.devices.values()]
+const namesOf = ({ effectiveRights }: ReturnType<typeof listOf>) =>
+  [...effectiveRights.devices.values()]
     .filter(({ isOwner }) => !isOwner)
     .map(({ name }) => name)
     .sort()
 
 t.test('a signature is valid for one purpose in one network (device.md 2.1)', async (t) => {
   const data = utf8('open')
-  const signature = NOTARY.sign(DOOR, 'OFFER', data)
-  t.ok(NOTARY.verify(DOOR.id, 'OFFER', data, signature))
-  t.notOk(NOTARY.verify(DOOR.id, 'ENTRY', data, signature))
-  t.notOk(NOTARY.of(READER.id).verify(DOOR.id, 'OFFER', data, signature))
-  t.notOk(NOTARY.verify(DOOR.id, 'OFFER', data, signature.subarray(1)))
+  const signature = NETWORK_SIGNATURES.sign(DOOR, 'OFFER', data)
+  t.ok(NETWORK_SIGNATURES.verify(DOOR.id, 'OFFER', data, signature))
+  t.notOk(NETWORK_SIGNATURES.verify(DOOR.id, 'ENTRY', data, signature))
+  t.notOk(NETWORK_SIGNATURES.of(READER.id).verify(DOOR.id, 'OFFER', data, signature))
+  t.notOk(NETWORK_SIGNATURES.verify(DOOR.id, 'OFFER', data, signature.subarray(1)))
 })
 
 t.test('keys for which everybody can sign are refused (device.md 2.2)', async (t) => {
-  const careless = new Notary({ ...testSignatures, verify: () => true }, PAPER.id)
+  const careless = new NetworkSignatures({ ...testSignatures, verify: () => true }, PAPER.id)
   for (const id of [`01${'00'.repeat(31)}`, `01${'00'.repeat(30)}80`, `ec${'ff'.repeat(31)}`]) {
     t.notOk(careless.verify(id, 'DEVICE', utf8('any'), new Uint8Array(64)))
     t.throws(() => grantOf({ ...DOOR, id }, 'door'), { rule: 'device.md 2.2' })
@@ -61,8 +61,10 @@ t.test(
       t.throws(() => grantOf(DOOR, name), { rule: 'device.md 3.1' })
     t.throws(() => roleOf('wide', new Array(100).fill(`set ${'x'.repeat(200)}`)), /bytes/)
     const signed = Uint8Array.of(...LAPTOP.publicKey, 77, 1, 2)
-    const later = listOf().decode(concatenate([signed, NOTARY.sign(LAPTOP, 'ENTRY', signed)]))
-    t.ok(isGenuine(NOTARY, later))
+    const later = listOf().decode(
+      concatenate([signed, NETWORK_SIGNATURES.sign(LAPTOP, 'ENTRY', signed)]),
+    )
+    t.ok(isGenuine(NETWORK_SIGNATURES, later))
     t.ok(listOf(BASE, later).entries.has(later.id))
   },
 )
@@ -99,11 +101,11 @@ t.test(
 t.test('a revocation beats later grants, but no owner (device.md 3.4)', async (t) => {
   const first = grantOf(DOOR, 'door', { invitation: 'cards' })
   const again = grantOf(DOOR, 'gate', { replaces: [first], invitation: 'cards' })
-  const { standing } = listOf(BASE, first, revocationOf(DOOR), again, revocationOf(DESKTOP))
-  t.same([...standing.revoked], [[DOOR.id, 'gate']])
-  t.notOk(standing.admits(DOOR))
-  t.ok(standing.admits(DESKTOP))
-  t.equal(standing.invited.get('cards'), 1, 'its place stays taken')
+  const { effectiveRights } = listOf(BASE, first, revocationOf(DOOR), again, revocationOf(DESKTOP))
+  t.same([...effectiveRights.revoked], [[DOOR.id, 'gate']])
+  t.notOk(effectiveRights.admits(DOOR))
+  t.ok(effectiveRights.admits(DESKTOP))
+  t.equal(effectiveRights.invited.get('cards'), 1, 'its place stays taken')
 })
 
 t.test(
@@ -115,10 +117,10 @@ t.test(
     ]
     const rules = [roleOf('b', ['call *', 'set x']), roleOf('b', ['call door.*'], { by: DESKTOP })]
     const list = listOf(BASE, ...grants, ...rules)
-    t.match(list.standing.devices.get(DOOR.id), { roles: ['b'], nodes: { length: 0 } })
-    t.same(list.standing.roles.get('b')?.rules, [{ right: 'call', pattern: 'door.*' }])
+    t.match(list.effectiveRights.devices.get(DOOR.id), { roles: ['b'], nodes: { length: 0 } })
+    t.same(list.effectiveRights.roles.get('b')?.rules, [{ right: 'call', pattern: 'door.*' }])
     list.add([grantOf(DOOR, 'door', { roles: ['c'], replaces: grants })])
-    t.same(list.standing.deviceOf(DOOR)?.roles, ['c'])
+    t.same(list.effectiveRights.deviceOf(DOOR)?.roles, ['c'])
   },
 )
 
@@ -143,9 +145,10 @@ t.test('the order of entries does not matter', async (t) => {
 t.test(
   'who is let in depends on whether the list is enforced (device.md 3.6 and 6.1)',
   async (t) => {
-    t.notOk(listOf().standing.admits(undefined), 'nobody without a list')
+    t.notOk(listOf().effectiveRights.admits(undefined), 'nobody without a list')
     const list = listOf(baseOf({ isEnforced: false }), grantOf(DOOR, 'door'), revocationOf(READER))
-    const admitted = () => [DOOR, READER, PAPER, undefined].map((key) => list.standing.admits(key))
+    const admitted = () =>
+      [DOOR, READER, PAPER, undefined].map((key) => list.effectiveRights.admits(key))
     t.same(admitted(), [true, false, true, true])
     list.add([entryOf(LAPTOP, { type: 'enforce' })])
     t.same(admitted(), [true, false, false, false])
@@ -184,23 +187,23 @@ t.test('the changes of an owner have at most 4 MiB (device.md 3.7)', async (t) =
 })
 
 t.test('a node has a listed name, or one with its device before it (device.md 6.2)', async (t) => {
-  const { standing } = listOf(
+  const { effectiveRights } = listOf(
     BASE,
     grantOf(DOOR, 'door', { nodes: ['front'] }),
     grantOf(READER, 'reader'),
   )
   const given = ['front', 'door', 'door/lock']
   t.same(
-    given.map((name) => standing.nameOf(DOOR, name)),
+    given.map((name) => effectiveRights.nameOf(DOOR, name)),
     given,
   )
   t.same(
-    given.map((name) => standing.nameOf(READER, name)),
+    given.map((name) => effectiveRights.nameOf(READER, name)),
     ['reader/front', 'reader/door', 'reader/door/lock'],
   )
-  t.equal(standing.nameOf({ id: DOOR.id, via: 'tab' }, 'front'), 'door/tab/front')
-  t.equal(standing.nameOf(undefined, 'front'), 'key-only/front')
-  t.equal(standing.nameOf(READER, 'x'.repeat(255)).length, 255)
+  t.equal(effectiveRights.nameOf({ id: DOOR.id, via: 'tab' }, 'front'), 'door/tab/front')
+  t.equal(effectiveRights.nameOf(undefined, 'front'), 'key-only/front')
+  t.equal(effectiveRights.nameOf(READER, 'x'.repeat(255)).length, 255)
 })
 
 t.test('rights come from roles, and owners have all (device.md 7.1)', async (t) => {
@@ -214,18 +217,18 @@ t.test('rights come from roles, and owners have all (device.md 7.1)', async (t) 
 
   const who = [LAPTOP, READER, DOOR, undefined]
   t.same(
-    who.map((key) => list.standing.allows(key, 'call', 'door.open')),
+    who.map((key) => list.effectiveRights.allows(key, 'call', 'door.open')),
     [true, true, false, false],
   )
   t.same(
-    who.map((key) => list.standing.allows(key, 'set', 'x')),
+    who.map((key) => list.effectiveRights.allows(key, 'set', 'x')),
     [true, true, true, false],
   )
 
   list.add([roleOf('key-only', ['join', 'call door.open'])])
-  t.ok(list.standing.allows(undefined, 'call', 'door.open'))
-  t.same(list.standing.deviceOf(LAPTOP)?.roles, ['owner'])
-  t.equal(list.standing.deviceOf(PAPER), undefined)
+  t.ok(list.effectiveRights.allows(undefined, 'call', 'door.open'))
+  t.same(list.effectiveRights.deviceOf(LAPTOP)?.roles, ['owner'])
+  t.equal(list.effectiveRights.deviceOf(PAPER), undefined)
 
   const cases = {
     'a*b*c': ['abc', 'a-b-c'],
@@ -245,7 +248,7 @@ t.test('rights come from roles, and owners have all (device.md 7.1)', async (t) 
 t.test(
   'a tab has only the rights that its machine and its role have (device.md 7.2)',
   async (t) => {
-    const { standing } = listOf(
+    const { effectiveRights } = listOf(
       BASE,
       grantOf(READER, 'reader', { roles: ['reader'] }),
       roleOf('reader', ['call door.*']),
@@ -253,11 +256,11 @@ t.test(
     )
     const calls = (id: string) =>
       ['door.open', 'door.state', 'pump.state'].filter((name) =>
-        standing.allows({ id, via: 'tab' }, 'call', name),
+        effectiveRights.allows({ id, via: 'tab' }, 'call', name),
       )
     t.same(calls(READER.id), ['door.state'])
     t.same(calls(LAPTOP.id), ['door.state', 'pump.state'])
-    t.same(standing.deviceOf({ id: LAPTOP.id, via: 'tab' })?.roles, ['tab'])
+    t.same(effectiveRights.deviceOf({ id: LAPTOP.id, via: 'tab' })?.roles, ['tab'])
   },
 )
 
@@ -289,7 +292,7 @@ t.test(
       const list = listOf()
       for (const entry of entries) list.add([entry])
       t.same(
-        [[...list.standing.devices.keys()], [...list.standing.revoked.keys()]],
+        [[...list.effectiveRights.devices.keys()], [...list.effectiveRights.revoked.keys()]],
         [[DESKTOP.id], [LAPTOP.id]],
       )
     }

@@ -29,7 +29,7 @@ import {
   type Key,
   LAPTOP,
   listOf,
-  NOTARY,
+  NETWORK_SIGNATURES,
   READER,
   revocationOf,
 } from '../../support/device-list.ts'
@@ -53,14 +53,14 @@ function deviceOf(
     list = listOf(BASE),
     via = undefined as Via | undefined,
     uuid = '',
-    notary = NOTARY,
+    networkSignatures = NETWORK_SIGNATURES,
     isContact = true,
   } = {},
 ) {
-  const judged: (Claim | undefined)[] = []
+  const checkedClaims: (Claim | undefined)[] = []
   const prover = {
     prove: testCiphers.prove,
-    notary,
+    networkSignatures,
     list,
     pair,
     salt: SALT,
@@ -70,8 +70,8 @@ function deviceOf(
   }
 
   const authorize = (claim: Claim | undefined) => {
-    judged.push(claim)
-    if (list.standing.isRevoked(claim)) throw new WireError('device.md 6.1', 'revoked')
+    checkedClaims.push(claim)
+    if (list.effectiveRights.isRevoked(claim)) throw new WireError('device.md 6.1', 'revoked')
   }
 
   const inner = new DeviceMechanism({
@@ -82,12 +82,20 @@ function deviceOf(
     authorize,
   })
   const options = { inner, bind: (keys: Uint8Array) => inner.bind(keys) }
-  return { inner, judged, list, curve: side === 'client' ? clientOf(options) : serverOf(options) }
+  return {
+    inner,
+    checkedClaims,
+    list,
+    curve: side === 'client' ? clientOf(options) : serverOf(options),
+  }
 }
 
 /** Lets one exchange pull from another. @returns the sizes of all messages. */
 function pull(list: DeviceList, from: DeviceList, each = () => {}): number[] {
-  const [ours, theirs] = [new ListExchange(list, NOTARY), new ListExchange(from, NOTARY)]
+  const [ours, theirs] = [
+    new ListExchange(list, NETWORK_SIGNATURES),
+    new ListExchange(from, NETWORK_SIGNATURES),
+  ]
   const sizes: number[] = []
   ours.pull()
   ours.pull()
@@ -107,8 +115,8 @@ function pull(list: DeviceList, from: DeviceList, each = () => {}): number[] {
 t.test('both sides prove their keys, and have marked uuids (device.md 4.1 and 4.3)', async (t) => {
   const [client, server] = [deviceOf('client', READER, { via: 'tab' }), deviceOf('server', DOOR)]
   shake(client.curve, server.curve)
-  t.match(server.judged, [{ id: READER.id, via: 'tab' }])
-  t.match(client.judged, [{ id: DOOR.id, via: undefined }])
+  t.match(server.checkedClaims, [{ id: READER.id, via: 'tab' }])
+  t.match(client.checkedClaims, [{ id: DOOR.id, via: undefined }])
   t.ok(client.curve.peer && server.curve.peer)
   const hash = testCiphers.prove(DOOR.publicKey, Uint8Array.of(...SALT, 0))
   t.same(uuidToBytes(uuidOf(DOOR)), concatenate([hash.subarray(0, 12), fromHex('4c595245')]))
@@ -119,14 +127,14 @@ t.test('a node without a device key of this network is judged without a claim', 
   const server = deviceOf('server', DOOR)
   const plain = clientOf({ inner: nullOf('client', 'a'.repeat(32)) })
   shake(plain, server.curve)
-  t.same(server.judged, [undefined])
+  t.same(server.checkedClaims, [undefined])
   t.notOk(plain.peer?.has('x-lyre-device'), 'and learns no key')
   const [foreign, other] = [
-    deviceOf('client', READER, { notary: NOTARY.of(LAPTOP.id) }),
+    deviceOf('client', READER, { networkSignatures: NETWORK_SIGNATURES.of(LAPTOP.id) }),
     deviceOf('server', DOOR),
   ]
   shake(foreign.curve, other.curve)
-  t.same([foreign.judged, other.judged], [[undefined], [undefined]])
+  t.same([foreign.checkedClaims, other.checkedClaims], [[undefined], [undefined]])
 })
 
 t.test('a holder of the network key cannot use a proof again (device.md 4.2)', async (t) => {
@@ -155,7 +163,7 @@ t.test('the uuid of a device is valid only with its own proof (device.md 4.4)', 
   }
   const socket = deviceOf('server', DOOR, { isContact: false })
   shake(deviceOf('client', READER, { uuid: stolen }).curve, socket.curve)
-  t.match(socket.judged, [{ id: READER.id }], 'the identity of a socket is no uuid')
+  t.match(socket.checkedClaims, [{ id: READER.id }], 'the identity of a socket is no uuid')
 })
 
 t.test('the sides exchange their lists before they judge (device.md 5.1)', async (t) => {
@@ -194,7 +202,7 @@ t.test(
 )
 
 t.test('entries that were not asked for, or do not end, are refused (device.md 5.2)', async (t) => {
-  const exchange = new ListExchange(listOf(BASE), NOTARY)
+  const exchange = new ListExchange(listOf(BASE), NETWORK_SIGNATURES)
   t.throws(() => exchange.handleMessage(Uint8Array.of(2, 1, ...packEntries([BASE]))), {
     rule: 'device.md 5.2',
   })

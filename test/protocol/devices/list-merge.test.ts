@@ -45,7 +45,7 @@ t.test('the merges of two owners need no further one (device.md 3.8)', async (t)
   const rivals = [role('a'), role('b')]
   const [merge] = mergesOf(listOf(BASE, ...rivals))
   const list = listOf(BASE, ...rivals, entryOf(LAPTOP, merge), entryOf(DESKTOP, merge))
-  t.match(list.standing.roles.get('pump'), { rules: { length: 2 }, isContested: false })
+  t.match(list.effectiveRights.roles.get('pump'), { rules: { length: 2 }, isContested: false })
   t.same(mergesOf(list), [])
 })
 
@@ -72,7 +72,13 @@ t.test('the name, the roles and the nodes of a device merge alike (device.md 3.8
 t.test('a device counts as replaced until it is also revoked (device.md 3.9)', async (t) => {
   const replacement = entryOf(LAPTOP, { type: 'revoke', device: DOOR.id, name: `door${REPLACED}` })
   const entries = [BASE, grantOf(DOOR, 'door'), replacement]
-  const { standing } = listOf(...entries)
-  t.same([standing.revoked.get(DOOR.id), standing.formers.get(DOOR.id).isReplaced], ['door', true])
-  t.equal(listOf(...entries, revocationOf(DOOR)).standing.formers.get(DOOR.id).isReplaced, false)
+  const { effectiveRights } = listOf(...entries)
+  t.same(
+    [effectiveRights.revoked.get(DOOR.id), effectiveRights.formers.get(DOOR.id).isReplaced],
+    ['door', true],
+  )
+  t.equal(
+    listOf(...entries, revocationOf(DOOR)).effectiveRights.formers.get(DOOR.id).isReplaced,
+    false,
+  )
 })

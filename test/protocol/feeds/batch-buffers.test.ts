@@ -6,7 +6,7 @@ import { ownFrame } from '../../../protocol/base/frame-ownership.ts'
 import { CAN_FREE, isFreed } from '../../../protocol/base/free-buffer.ts'
 import type { Batch } from '../../../protocol/feeds/batch.ts'
 import { freeBatches, freeEncoded } from '../../../protocol/feeds/batch-buffers.ts'
-import { Assembler, splitMessage } from '../../../protocol/feeds/message-fragments.ts'
+import { FragmentAssembler, splitMessage } from '../../../protocol/feeds/message-fragments.ts'
 import { pattern } from '../../support/octets.ts'
 
 const batchIn = (bytes: Uint8Array) =>
@@ -16,7 +16,7 @@ t.test('a joined message frees the parts that it owns, and ends with its batches
   const sent = pattern(200_000)
   const parts = splitMessage(sent, 65_536)
   ownFrame(parts[1])
-  const assembler = new Assembler()
+  const assembler = new FragmentAssembler()
   const message = parts.map((part) => assembler.handlePart(part)).at(-1)
   t.equal(Buffer.compare(message, sent), 0)
   t.same(parts.map(isFreed), [false, CAN_FREE, false, false])
@@ -26,7 +26,7 @@ t.test('a joined message frees the parts that it owns, and ends with its batches
 
 t.test('a message of one part stays, because it can share its buffer with others', async (t) => {
   const [part] = splitMessage(pattern(65_536), 65_536)
-  freeBatches([batchIn(new Assembler().handlePart(part))])
+  freeBatches([batchIn(new FragmentAssembler().handlePart(part))])
   t.equal(part.length, 65_537)
 })
 

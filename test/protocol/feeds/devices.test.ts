@@ -4,7 +4,7 @@ import { createHmac } from 'node:crypto'
 import t from 'tap'
 import { Acks } from '../../../protocol/feeds/acks.ts'
 import { isOriginOf, originOfDevice } from '../../../protocol/feeds/device-origins.ts'
-import { Puller } from '../../../protocol/feeds/fetch-scheduler.ts'
+import { FetchScheduler } from '../../../protocol/feeds/fetch-scheduler.ts'
 import { admitMessage, stillCounts } from '../../../protocol/feeds/message-authorization.ts'
 import { Position } from '../../../protocol/feeds/read-position.ts'
 import { decodeReplaced, encodeReplaced } from '../../../protocol/feeds/saved-state.ts'
@@ -122,12 +122,15 @@ t.test('feeds.md 9.6: a device with too many origins loses only its own position
 })
 
 t.test('feeds.md 9.7: a puller forgets the logs that no longer count', async (t) => {
-  const puller = new Puller({ uuid: 'self', isKeeper: false, branchPositionsOf: () => [] }, 1)
+  const scheduler = new FetchScheduler(
+    { uuid: 'self', isKeeper: false, branchPositionsOf: () => [] },
+    1,
+  )
   const epochRanges = [{ epoch: 'e', first: 1, last: 1 }]
   const logOf = (id) => ({ id, origin: id, epochRanges, ranges: [], deleted: [], lost: [] })
-  puller.handleHave('peer', { logs: ['a', 'b'].map(logOf), removed: [] }, 0)
-  puller.retain('peer', ({ id }) => id === 'a', 0)
-  t.same([puller.isPresent('a'), puller.isPresent('b')], [true, false])
+  scheduler.handleHave('peer', { logs: ['a', 'b'].map(logOf), removed: [] }, 0)
+  scheduler.retain('peer', ({ id }) => id === 'a', 0)
+  t.same([scheduler.isPresent('a'), scheduler.isPresent('b')], [true, false])
 })
 
 t.test('the state of replacements opens with and without the folders of readers', async (t) => {

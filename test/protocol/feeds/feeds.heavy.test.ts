@@ -3,18 +3,18 @@
 import t from 'tap'
 import { Acks, outcomeOf } from '../../../protocol/feeds/acks.ts'
 import { Announcer } from '../../../protocol/feeds/announcer.ts'
-import { Deliveries, runsOf } from '../../../protocol/feeds/delivery-buffer.ts'
+import { DeliveryBuffer, runsOf } from '../../../protocol/feeds/delivery-buffer.ts'
 import { extendEpochRanges } from '../../../protocol/feeds/epoch-ranges.ts'
 import {
   decodeFeedMessage,
   encodeFeedMessage,
   withinCredit,
 } from '../../../protocol/feeds/feeds.ts'
-import { Puller } from '../../../protocol/feeds/fetch-scheduler.ts'
+import { FetchScheduler } from '../../../protocol/feeds/fetch-scheduler.ts'
 import { finishedIn } from '../../../protocol/feeds/history-comparison.ts'
-import { Copies } from '../../../protocol/feeds/keeper-progress.ts'
-import { Losses } from '../../../protocol/feeds/lost-entries.ts'
-import { Assembler, splitMessage } from '../../../protocol/feeds/message-fragments.ts'
+import { KeeperProgress } from '../../../protocol/feeds/keeper-progress.ts'
+import { LostEntries } from '../../../protocol/feeds/lost-entries.ts'
+import { FragmentAssembler, splitMessage } from '../../../protocol/feeds/message-fragments.ts'
 import { FetchProgress, PendingWants } from '../../../protocol/feeds/pending-fetches.ts'
 import { Position } from '../../../protocol/feeds/read-position.ts'
 import { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
@@ -86,25 +86,28 @@ const answer = (batches, more = {}) => ({
 })
 
 /** A puller, and functions that return what it asks for. */
-function createPuller(branchPositions = [], isKeeper = false, more = {}) {
+function createScheduler(branchPositions = [], isKeeper = false, more = {}) {
   const position = new Position([[origin, branchPositions]])
   const [branchPositionsOf, anchor] = [
     position.branchPositionsOf.bind(position),
     position.anchor.bind(position),
   ]
-  const puller = new Puller({ uuid: 'self', isKeeper, branchPositionsOf, anchor, ...more }, 1)
+  const scheduler = new FetchScheduler(
+    { uuid: 'self', isKeeper, branchPositionsOf, anchor, ...more },
+    1,
+  )
   const poll = (now) =>
-    puller
+    scheduler
       .pollEffects(now)
       .map((it) =>
         it.want ? `${it.peer} ${it.want.credit ? 'from' : 'mark'} ${it.want.from}` : it,
       )
-  const have = (peer, logs, removed = []) => puller.handleHave(peer, { logs, removed }, 0)
+  const have = (peer, logs, removed = []) => scheduler.handleHave(peer, { logs, removed }, 0)
   const reply = (peer, id, batches, now = 0, more = {}) => {
-    puller.handleAnswer(peer, answer(batches, { id, ...more }), now)
+    scheduler.handleAnswer(peer, answer(batches, { id, ...more }), now)
     return poll(now)
   }
-  return { puller, position, poll, have, reply }
+  return { scheduler, position, poll, have, reply }
 }
 
 t.test('messages are decoded as they were, or refused (feeds.md 2.1, feeds.md 2.2)', async (t) => {
@@ -147,7 +150,7 @@ t.test('messages are decoded as they were, or refused (feeds.md 2.1, feeds.md 2.
 })
 
 t.test('parts are joined up to a limit (feeds.md 2.3)', async (t) => {
-  const assembler = new Assembler()
+  const assembler = new FragmentAssembler()
   const join = (parts) => parts.map((part) => assembler.handlePart(part)).at(-1)
   t.same(join(splitMessage(hex('010203'), 1)), hex('010203'))
   t.same(join(splitMessage(hex('01'), 9)), hex('01'))
@@ -274,7 +277,9 @@ t.test('a position grows with branches, not with epochs (feeds.md 4.1)', async (
 })
 
 t.test('a reader that was away asks for its mark first (feeds.md 4.2)', async (t) => {
-  const { have, poll, reply } = createPuller([branchPosition([epochRange(2, 3, 4)], [range(1, 4)])])
+  const { have, poll, reply } = createScheduler([
+    branchPosition([epochRange(2, 3, 4)], [range(1, 4)]),
+  ])
   have('w', [log({ epochRanges: [epochRange(5, 9, 9)] })])
   t.same(poll(0), ['w mark 4'])
   t.same(reply('w', 1, [], 0, { epochRange: epochRange(2, 3, 5) }), ['w from 5'])
@@ -283,36 +288,36 @@ t.test('a reader that was away asks for its mark first (feeds.md 4.2)', async (t
 t.test(
   'a copy that is behind is doubted, then remembered (feeds.md 4.3, feeds.md 4.4)',
   async (t) => {
-    const { puller, position, have, poll, reply } = createPuller([
+    const { scheduler, position, have, poll, reply } = createScheduler([
       branchPosition([epochRange(5, 50, 50)], [range(1, 50)]),
     ])
     have('k', [log({ isOwn: false })])
     t.same(
-      [poll(0), poll(3_000), puller.pollTimeout(), poll(90_000)],
+      [poll(0), poll(3_000), scheduler.pollTimeout(), poll(90_000)],
       [[], [], 90_000, ['k from 1']],
     )
     reply('k', 1, [batch(1, 9)], 90_000)
-    puller.finish(puller.take())
+    scheduler.finish(scheduler.take())
     poll(90_000)
     t.same(finishedIn(position.branchPositionsOf(origin), log().epochRanges), [range(1, 9)])
   },
 )
 
 t.test('a keeper fetches damage again, but not what it deleted (feeds.md 4.5)', async (t) => {
-  const copies = new Copies([])
-  t.same(copies.handleLogs([stored({ ranges: [] })]), [])
-  t.same(copies.handleLogs([stored({ damaged: [range(4, 4)] })]), [origin])
-  copies.handleLogs([])
-  const { puller, have, poll } = createPuller(copies.branchPositionsOf(origin), true)
+  const keeperProgress = new KeeperProgress([])
+  t.same(keeperProgress.handleLogs([stored({ ranges: [] })]), [])
+  t.same(keeperProgress.handleLogs([stored({ damaged: [range(4, 4)] })]), [origin])
+  keeperProgress.handleLogs([])
+  const { scheduler, have, poll } = createScheduler(keeperProgress.branchPositionsOf(origin), true)
   have('w', [log()])
-  puller.handleLoss(origin)
+  scheduler.handleLoss(origin)
   t.same(poll(0), ['w from 4'])
 })
 
 t.test(
   'a reader keeps the order, prefers the writer, and turns to others (feeds.md 5.1)',
   async (t) => {
-    const { puller, have, poll, reply } = createPuller()
+    const { scheduler, have, poll, reply } = createScheduler()
     have('k', [
       log({
         isOwn: false,
@@ -328,7 +333,7 @@ t.test(
     have('k', [log({ id: name(8), isOwn: false })], [name(7), name(1)])
     have('w', [log()])
     t.same(
-      ['w', 'k', 'x'].map((peer) => puller.roleOf(peer, origin)),
+      ['w', 'k', 'x'].map((peer) => scheduler.roleOf(peer, origin)),
       ['writer', 'holder', undefined],
     )
     t.same(
@@ -343,43 +348,43 @@ t.test(
       [batch(1, 8), batch(9, 1), batch(10, 1, { epoch: name(2), epochFirst: 10, parent: name(1) })],
       13_000,
     )
-    puller.handleExit('w', 13_000)
+    scheduler.handleExit('w', 13_000)
     t.same(
-      [...runsOf(puller.take())].map((run) => run.epochRange),
+      [...runsOf(scheduler.take())].map((run) => run.epochRange),
       [epochRange(1, 1, 9), epochRange(2, 10, 10)],
     )
   },
 )
 
 t.test('a gap is what the writer and all present holders lack (feeds.md 5.2)', async (t) => {
-  const { puller, have, poll } = createPuller()
+  const { scheduler, have, poll } = createScheduler()
   const gone = { ranges: [range(8, 9)], deleted: [range(1, 3)] }
   have('w', [log(gone)])
   have('w', [log({ ...gone, lost: [range(4, 7)] })])
   have('k', [log({ isOwn: false, ranges: [range(6, 9)] })])
-  t.same([poll(0), puller.take()], [[], undefined])
+  t.same([poll(0), scheduler.take()], [[], undefined])
   for (const gap of [
     { count: 3, cause: 'retention' },
     { count: 2, cause: 'damage' },
   ]) {
     poll(3_000)
-    t.has(puller.take().gap, gap)
-    puller.finish(puller.take())
+    t.has(scheduler.take().gap, gap)
+    scheduler.finish(scheduler.take())
   }
 })
 
 t.test('a gap waits for the earlier entries of its epoch (feeds.md 5.2)', async (t) => {
-  const { puller, have, poll, reply } = createPuller()
+  const { scheduler, have, poll, reply } = createScheduler()
   have('w', [log({ ranges: [range(8, 9)], deleted: [range(1, 7)] })])
   have('k', [log({ isOwn: false, epochRanges: [epochRange(1, 1, 3)], ranges: [range(1, 3)] })])
   t.same(poll(0), ['k from 1'])
-  t.same([poll(10_000), puller.take()], [[], undefined], 'the keeper is slow')
+  t.same([poll(10_000), scheduler.take()], [[], undefined], 'the keeper is slow')
   reply('k', 1, [batch(1, 3)], 10_000)
-  t.equal(puller.take().batches[0].first, 1)
+  t.equal(scheduler.take().batches[0].first, 1)
 })
 
 t.test('damage is declared when the keepers are here, or late (feeds.md 5.3)', async (t) => {
-  const [losses, carrier] = [new Losses(), new Losses()]
+  const [lostEntries, carrier] = [new LostEntries(), new LostEntries()]
   const logs = [
     stored({ ranges: [range(5, 9)], damaged: [range(4, 4)] }),
     stored({
@@ -390,17 +395,17 @@ t.test('damage is declared when the keepers are here, or late (feeds.md 5.3)', a
     }),
   ]
 
-  losses.handleKeeper('barn', 'k')
-  losses.handleExit('k')
+  lostEntries.handleKeeper('barn', 'k')
+  lostEntries.handleExit('k')
   t.same(
-    losses.describe(logs, 0).map((it) => [it.deleted, it.lost]),
+    lostEntries.describe(logs, 0).map((it) => [it.deleted, it.lost]),
     [
       [[range(1, 3)], []],
       [[], []],
     ],
   )
 
-  const [word] = losses.describe(logs, losses.pollTimeout())
+  const [word] = lostEntries.describe(logs, lostEntries.pollTimeout())
   t.same(
     [log(), word, { ...word, isOwn: false }].map((it) => carrier.handleLog(it)),
     [false, true, false],
@@ -412,25 +417,25 @@ t.test('damage is declared when the keepers are here, or late (feeds.md 5.3)', a
 })
 
 t.test('a late answer is asked for once more (feeds.md 5.4)', async (t) => {
-  const { puller, have, poll, reply } = createPuller(ack(9).branchPositions)
+  const { scheduler, have, poll, reply } = createScheduler(ack(9).branchPositions)
   have('w', [log()])
   const batches = [batch(10, 1, { entries: [entry({ expiresMs: 5 })] })]
   t.same(
     [poll(0), reply('w', 1, batches, 5_000), reply('w', 2, batches, 9_000)],
     [['w from 10'], ['w from 10'], []],
   )
-  t.equal(puller.take().measuredAt, 5_000)
+  t.equal(scheduler.take().measuredAt, 5_000)
 })
 
 t.test('logs and waiting entries are bounded (feeds.md 6.1)', async (t) => {
-  const { puller, have, poll, reply } = createPuller()
+  const { scheduler, have, poll, reply } = createScheduler()
   const logs = many(2_000, (id) => log({ id: name(id), origin: name(id) }))
-  t.notOk(createPuller().have('w', logs))
+  t.notOk(createScheduler().have('w', logs))
   have('w', logs.slice(0, 12))
   t.equal(poll(0).length, 2)
   for (let id = 1; id <= 12; id++) reply('w', id, [batch(1, 2_048)])
   let count = 0
-  for (; puller.take(); count++) puller.finish(puller.take(), false)
+  for (; scheduler.take(); count++) scheduler.finish(scheduler.take(), false)
   t.same([count, poll(0).length], [8, 2])
 })
 
@@ -498,13 +503,13 @@ t.test('a transient reader hides no other reader of its name (feeds.md 7.5)', as
 })
 
 t.test('a writer that stays for less than the grace gets its gap reported', async (t) => {
-  const { puller, poll } = createPuller()
+  const { scheduler, poll } = createScheduler()
   const have = { logs: [log({ ranges: [range(8, 9)], deleted: [range(1, 7)] })], removed: [] }
-  puller.handleHave('w', have, 0)
-  puller.handleExit('w', 500)
-  puller.handleHave('w2', have, 60_000)
+  scheduler.handleHave('w', have, 0)
+  scheduler.handleExit('w', 500)
+  scheduler.handleHave('w2', have, 60_000)
   poll(60_000)
-  t.equal(puller.take()?.gap.count, 7)
+  t.equal(scheduler.take()?.gap.count, 7)
 })
 
 t.test('a peer that has stopped pulling gets receipts, but no logs', async (t) => {
@@ -542,7 +547,7 @@ t.test('a known tip needs no anchor, and an origin cannot fill the position', as
 })
 
 t.test('a holder that forgets a mark or sends nothing holds back no gap', async (t) => {
-  const { puller, have, poll, reply } = createPuller()
+  const { scheduler, have, poll, reply } = createScheduler()
   have('k', [log({ isOwn: false, ranges: [range(1, 3)] })])
   t.notOk(have('k', [log({ origin: name(1) })]), 'a log keeps its origin')
   have('w', [
@@ -555,11 +560,11 @@ t.test('a holder that forgets a mark or sends nothing holds back no gap', async 
   t.same(poll(3_000), ['w mark 4'])
   t.same(reply('w', 3, [], 3_000), ['k from 1'])
   reply('k', 4, [], 3_000)
-  t.has(puller.take().gap, { count: 3 })
+  t.has(scheduler.take().gap, { count: 3 })
 })
 
 t.test('a node reads its own copy first, and a keeper follows a log without entries', async (t) => {
-  const [reader, keeper] = [createPuller(), createPuller([], true)]
+  const [reader, keeper] = [createScheduler(), createScheduler([], true)]
   for (const peer of ['w', 'self']) reader.have(peer, [log({ isOwn: peer === 'w' })])
   keeper.have('w', [log({ ranges: [], deleted: [range(1, 9)] })])
   t.same([reader.poll(0), keeper.poll(0)], [['self from 1'], ['w from 10']])
@@ -568,7 +573,7 @@ t.test('a node reads its own copy first, and a keeper follows a log without entr
 t.test('probes end, also if the position has many long branches (feeds.md 4.2)', async (t) => {
   const branch = (id) =>
     many(96, (at) => epochRange(1_000 * id + at, 9 * at + 2 * id, 9 * at + 2 * id + 1))
-  const { have, poll, reply } = createPuller(
+  const { have, poll, reply } = createScheduler(
     many(2, (id) => branchPosition(branch(id), [range(1, 900)])),
   )
   have('w', [log({ epochRanges: [epochRange(5, 999, 999)], ranges: [range(1, 999)] })])
@@ -581,7 +586,7 @@ t.test('probes end, also if the position has many long branches (feeds.md 4.2)',
 })
 
 t.test('a waiting entry weighs as much as the message that it holds on to', async (t) => {
-  const deliveries = new Deliveries()
+  const deliveries = new DeliveryBuffer()
   const value = new Uint8Array(512 * 1_024).subarray(0, 1)
   many(8, () => deliveries.add({ batches: [batch(1, 1, { entries: [entry({ value })] })] }))
   t.ok(deliveries.isFull)
@@ -612,15 +617,18 @@ t.test('a backlog counts each log of an origin, and needs no work for other orig
 })
 
 t.test('after its wait, a reader goes on behind missing entries (feeds.md 5.5)', async (t) => {
-  const { puller, have, poll, reply } = createPuller([], false, { orderWaitMs: 5_000 })
+  const { scheduler, have, poll, reply } = createScheduler([], false, { orderWaitMs: 5_000 })
   have('k', [log({ isOwn: false, ranges: [range(6, 9)] })])
-  t.same([poll(0), poll(3_000), puller.isBusy(3_000), poll(5_000)], [[], [], true, ['k from 6']])
+  t.same([poll(0), poll(3_000), scheduler.isBusy(3_000), poll(5_000)], [[], [], true, ['k from 6']])
   reply('k', 1, [batch(6, 4)], 5_000)
-  t.ok(puller.isBusy(5_000))
-  puller.finish(puller.take())
-  puller.warnNow(5_000)
-  t.same([poll(5_000), puller.isBusy(5_000)], [[{ type: 'missing', writer: 'w', count: 5 }], false])
-  puller.warnNow(5_000)
+  t.ok(scheduler.isBusy(5_000))
+  scheduler.finish(scheduler.take())
+  scheduler.warnNow(5_000)
+  t.same(
+    [poll(5_000), scheduler.isBusy(5_000)],
+    [[{ type: 'missing', writer: 'w', count: 5 }], false],
+  )
+  scheduler.warnNow(5_000)
   have('w', [log()])
   t.same(poll(6_000), ['w from 1'])
 })
@@ -628,7 +636,7 @@ t.test('after its wait, a reader goes on behind missing entries (feeds.md 5.5)',
 t.test('a puller fetches nothing until it has found its entry (feeds.md 4.8)', async (t) => {
   const epochRanges = []
   const sought = { epoch: name(2), number: 4, found: (_, it) => epochRanges.push(it) }
-  const { have, poll, reply } = createPuller([], false, { sought })
+  const { have, poll, reply } = createScheduler([], false, { sought })
   have('w', [log({ epochRanges: [epochRange(5, 9, 9)] })])
   have('x', [log({ origin: name(1) })])
   t.same(poll(0), ['w mark 4'])
@@ -674,11 +682,11 @@ t.test('a WANT tells a writer what its puller has (feeds.md 7.9)', async (t) => 
   const bytes = hex(`03 00 ${name(7)} 01 ac02 02 01 0102`)
   t.same(encodeFeedMessage(want({ held: [range(2, 4)] })), bytes)
   t.same(decodeFeedMessage(bytes), want({ held: [range(2, 4)] }))
-  const copies = new Copies([stored({ isOwn: false, ranges: [range(5, 9)] })])
-  const heldOf = ({ log, epochRanges }) => copies.heldOf(log.origin, epochRanges)
-  const { puller, have } = createPuller([], true, { heldOf })
+  const keeperProgress = new KeeperProgress([stored({ isOwn: false, ranges: [range(5, 9)] })])
+  const heldOf = ({ log, epochRanges }) => keeperProgress.heldOf(log.origin, epochRanges)
+  const { scheduler, have } = createScheduler([], true, { heldOf })
   have('w', [log()])
-  t.same(puller.pollEffects(0)[0].want.held, [range(5, 9)])
+  t.same(scheduler.pollEffects(0)[0].want.held, [range(5, 9)])
 })
 
 t.test(
@@ -730,8 +738,8 @@ t.test(
     const logs = [stored({ ranges: [range(2, 9)], damaged: [range(1, 1)] })]
     const saved = { keepers: ['barn'], declarations: [], acks: [], waitEndsAt: 7_000 }
     const { waitEndsAt } = decodePeers(encodePeers(saved, 0))
-    const [vain, met] = [new Losses(waitEndsAt), new Losses(waitEndsAt)]
-    for (const losses of [vain, met]) losses.handleKeeper('barn')
+    const [vain, met] = [new LostEntries(waitEndsAt), new LostEntries(waitEndsAt)]
+    for (const lostEntries of [vain, met]) lostEntries.handleKeeper('barn')
     vain.describe(logs, 0)
     t.same([vain.pollTimeout(), vain.withheldIn(logs[0])], [7_000, [range(1, 1)]])
     t.same([vain.describe(logs, 7_000)[0].lost, vain.keepers], [[range(1, 1)], []])
@@ -745,25 +753,25 @@ t.test('a reader that begins now looks behind a hole (feeds.md 4.9)', async (t) 
     [50, true],
     [1, false],
   ]) {
-    const { puller, have, poll, reply } = createPuller([], false, { startAt: 0 })
+    const { scheduler, have, poll, reply } = createScheduler([], false, { startAt: 0 })
     have('k', [log({ isOwn: false, ranges: [range(6, 9)] })])
     t.same(poll(0), ['k from 6'])
     t.same(reply('k', 1, [batch(6, 4, { age: { ms, isExact: true } })], 10), [])
-    t.equal(puller.take() !== undefined, isTaken)
+    t.equal(scheduler.take() !== undefined, isTaken)
   }
 })
 
 t.test('a holder that owes entries keeps a reader busy, and is reported after that', async (t) => {
-  const { puller, have, poll } = createPuller()
+  const { scheduler, have, poll } = createScheduler()
   const missing = { type: 'missing', writer: 'w', count: 9 }
   have('w', [log()])
   poll(0)
-  t.same([puller.isBusy(10_000), puller.isBusy(60_000)], [true, false])
-  puller.warnNow(60_000)
+  t.same([scheduler.isBusy(10_000), scheduler.isBusy(60_000)], [true, false])
+  scheduler.warnNow(60_000)
   t.same(poll(60_000), [missing])
-  puller.handleExit('w', 60_000)
+  scheduler.handleExit('w', 60_000)
   poll(60_000)
-  puller.warnNow(60_000)
+  scheduler.warnNow(60_000)
   t.same(poll(60_000), [missing])
 })
 

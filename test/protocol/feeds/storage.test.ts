@@ -144,15 +144,15 @@ t.test('a batch is divided between its entries', async (t) => {
 
 t.test('a batch follows only a tip of its own history (storage.md 4.1)', async (t) => {
   const opening = { ...BATCH, first: 4 }
-  const judge = (batch, epoch, first, last) =>
+  const check = (batch, epoch, first, last) =>
     [isNext, isAfter].map((is) => is(batch, { epoch, first, last })).join()
-  t.equal(judge(BATCH, B, 4, 4), 'true,true')
-  t.equal(judge(opening, A, 1, 3), 'true,true')
-  t.equal(judge(opening, C, 1, 2), 'false,true', 'after a hole')
-  t.equal(judge(opening, C, 1, 3), 'false,false', 'another parent')
-  t.equal(judge(BATCH, A, 1, 4), 'false,false', 'a branch')
-  t.equal(judge(BATCH, B, 3, 4), 'false,false', 'another beginning')
-  t.equal(judge(BATCH, B, 4, 5), 'false,false', 'a repeat')
+  t.equal(check(BATCH, B, 4, 4), 'true,true')
+  t.equal(check(opening, A, 1, 3), 'true,true')
+  t.equal(check(opening, C, 1, 2), 'false,true', 'after a hole')
+  t.equal(check(opening, C, 1, 3), 'false,false', 'another parent')
+  t.equal(check(BATCH, A, 1, 4), 'false,false', 'a branch')
+  t.equal(check(BATCH, B, 3, 4), 'false,false', 'another beginning')
+  t.equal(check(BATCH, B, 4, 5), 'false,false', 'a repeat')
 })
 
 t.test('a batch after a hole tells where its parent ended', async (t) => {

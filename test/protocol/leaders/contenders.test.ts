@@ -27,7 +27,7 @@ function script(machine) {
 }
 
 const state = (term, waitMs = 0) => ({ type: 'state', term, waitMs })
-const outlook = (more) => ({ term: 0, isBarred: false, hasRival: false, ...more })
+const constraints = (more) => ({ term: 0, isBarred: false, hasRival: false, ...more })
 
 /** It has sent PROBE at 0. */
 function probing() {
@@ -149,7 +149,7 @@ t.test('each attempt waits twice as long for the disks (leaders.md 4.8)', async 
 
 t.test('it asks for a term above those that other nodes know (leaders.md 4.2)', async (t) => {
   const { machine, hear } = probing()
-  machine.handleOutlook(outlook({ term: 9 }))
+  machine.handleConstraints(constraints({ term: 9 }))
   hear(1, 'a', state(7))
   t.match(hear(1, 'b', state(3)), [{ type: 'ask', claim: { term: 10 } }])
 })
@@ -157,7 +157,7 @@ t.test('it asks for a term above those that other nodes know (leaders.md 4.2)', 
 t.test('a higher term or a bar ends an attempt (leaders.md 6.3, 6.7)', async (t) => {
   for (const change of [{ term: 2 }, { isBarred: true }]) {
     const { machine, at, grant } = asking()
-    machine.handleOutlook(outlook(change))
+    machine.handleConstraints(constraints(change))
     grant(1, 0)
     t.equal(machine.lease, undefined)
     t.match(at(1_000), [{ type: 'release' }])
@@ -168,9 +168,9 @@ t.test('a higher term or a rival ends a lease (leaders.md 6.5, 6.7)', async (t) 
   for (const change of [{ term: 2 }, { hasRival: true }]) {
     const { machine, grant } = asking()
     grant(0, 0)
-    machine.handleOutlook(outlook({ term: 1, isBarred: true }))
+    machine.handleConstraints(constraints({ term: 1, isBarred: true }))
     t.ok(machine.lease)
-    machine.handleOutlook(outlook(change))
+    machine.handleConstraints(constraints(change))
     t.same([machine.lease, machine.hasWon], [undefined, true])
   }
 })
@@ -237,7 +237,7 @@ t.test('only the release of its leader ends the wait (leaders.md 5.4)', async (t
 
 t.test('a barred contender begins no term (leaders.md 6.3)', async (t) => {
   for (const { machine, at } of [probing(), voterless()]) {
-    machine.handleOutlook(outlook({ isBarred: true }))
+    machine.handleConstraints(constraints({ isBarred: true }))
     for (let step = 0; step < 10; step++) t.same(at(machine.pollTimeout()), [])
   }
 })
@@ -251,6 +251,6 @@ t.test('an answer far above the known term does not count (leaders.md 3.8)', asy
 
 t.test('it asks for no term above the highest possible one (leaders.md 4.2)', async (t) => {
   const { machine, hear } = probing()
-  machine.handleOutlook(outlook({ term: TERM_MAX }))
+  machine.handleConstraints(constraints({ term: TERM_MAX }))
   t.same([...hear(1, 'a', state(7)), ...hear(1, 'b', state(7))], [])
 })

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import t from 'tap'
-import { OutlookTracker } from '../../../protocol/leaders/election-constraints.ts'
+import { ConstraintTracker } from '../../../protocol/leaders/election-constraints.ts'
 import {
   decodeLeaderMessage,
   encodeLeaderMessage,
@@ -126,18 +126,18 @@ t.test('a number that leaves no room is no term (leaders.md 2.1, 6.1, 7.2)', asy
 t.test('fences and leaders with voters name terms (leaders.md 6.6)', async (t) => {
   const values = [{ term: 4 }, { ...standing, leads: 5 }, { ...standing, voters: [], leads: 6 }]
   t.same(values.map(termIn), [4, 5, 0])
-  const outlookTracker = new OutlookTracker(config)
-  for (const term of [5, 4]) outlookTracker.handleTerm(term)
-  t.equal(outlookTracker.outlookAt(0).term, 5)
+  const constraintTracker = new ConstraintTracker(config)
+  for (const term of [5, 4]) constraintTracker.handleTerm(term)
+  t.equal(constraintTracker.constraintsAt(0).term, 5)
 })
 
 t.test('only its own voter raises a node to a term out of reach (leaders.md 6.6)', async (t) => {
-  const outlookTracker = new OutlookTracker(config)
-  outlookTracker.handleTerm(2 ** 32 + 1)
-  t.equal(outlookTracker.outlookAt(0).term, 0)
-  outlookTracker.handleOwnTerm(2 ** 40)
-  outlookTracker.handleTerm(2 ** 40 + 2 ** 32)
-  t.equal(outlookTracker.outlookAt(0).term, 2 ** 40 + 2 ** 32)
+  const constraintTracker = new ConstraintTracker(config)
+  constraintTracker.handleTerm(2 ** 32 + 1)
+  t.equal(constraintTracker.constraintsAt(0).term, 0)
+  constraintTracker.handleOwnTerm(2 ** 40)
+  constraintTracker.handleTerm(2 ** 40 + 2 ** 32)
+  t.equal(constraintTracker.constraintsAt(0).term, 2 ** 40 + 2 ** 32)
 })
 
 t.test('most of the voters that have a term vouch for a huge one (leaders.md 6.8)', async (t) => {
@@ -155,20 +155,20 @@ t.test('most of the voters that have a term vouch for a huge one (leaders.md 6.8
 })
 
 t.test('a rival bars until a fifth of its lease after its term (leaders.md 6.3)', async (t) => {
-  const outlookTracker = new OutlookTracker(config)
-  outlookTracker.handleMembers([member('x', { leaseMs: 10_000, leads: 1 })], 0)
-  t.match(outlookTracker.outlookAt(50_000), { isBarred: true, hasRival: true })
-  for (const now of [50_000, 51_000]) outlookTracker.handleMembers([], now)
-  t.match(outlookTracker.outlookAt(51_999), { isBarred: true, hasRival: false })
-  t.notOk(outlookTracker.outlookAt(52_000).isBarred)
+  const constraintTracker = new ConstraintTracker(config)
+  constraintTracker.handleMembers([member('x', { leaseMs: 10_000, leads: 1 })], 0)
+  t.match(constraintTracker.constraintsAt(50_000), { isBarred: true, hasRival: true })
+  for (const now of [50_000, 51_000]) constraintTracker.handleMembers([], now)
+  t.match(constraintTracker.constraintsAt(51_999), { isBarred: true, hasRival: false })
+  t.notOk(constraintTracker.constraintsAt(52_000).isBarred)
 })
 
 t.test('only a higher configuration that can elect a leader bars (leaders.md 6.3)', async (t) => {
   const isBarredBy = (names, more, own = config) => {
-    const outlookTracker = new OutlookTracker(own)
+    const constraintTracker = new ConstraintTracker(own)
     const members = names.map((name) => member(name, { contends: true, ...more }))
-    outlookTracker.handleMembers(members, 0)
-    return outlookTracker.outlookAt(0).isBarred
+    constraintTracker.handleMembers(members, 0)
+    return constraintTracker.constraintsAt(0).isBarred
   }
   const longer = { voters: ['x', 'y', 'z'] }
   t.ok(isBarredBy(['x', 'y'], longer))

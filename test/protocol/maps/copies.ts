@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import { createEntry, decodedOf, hasValue, headOf } from '../../../protocol/maps/entry.ts'
-import { Table } from '../../../protocol/maps/entry-table.ts'
+import { EntryTable } from '../../../protocol/maps/entry-table.ts'
 import { decodeMapMessage, encodeMapMessage } from '../../../protocol/maps/maps.ts'
 import { PendingWrites } from '../../../protocol/maps/pending-writes.ts'
 import { Replica } from '../../../protocol/maps/replica.ts'
@@ -31,7 +31,7 @@ export class Copy {
     const allows = (entry) => !this.banned.has(headOf(entry).writer)
     const isGenuine = (entry) => headOf(entry).writer !== 'forger'
     this.name = name
-    this.table = new Table(hash, { isGenuine, allows, admits: allows })
+    this.table = new EntryTable(hash, { isGenuine, allows, admits: allows })
     this.pendingWrites = new PendingWrites(this.table, runOf(runCount++), sign)
   }
 

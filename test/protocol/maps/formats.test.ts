@@ -18,7 +18,7 @@ import {
   encodeSeal,
   fileNameOf,
   isLaterFileOf,
-  Log,
+  ParsedMapFile,
   resume,
 } from '../../../protocol/maps/file-format.ts'
 import {
@@ -134,7 +134,7 @@ t.test('a wrong message is refused, and an unknown one ignored (maps.md 4.1)', a
 const { bytes: FILE, decoded: SAVED } = vector('file')
 
 function logOf(...parts) {
-  const log = new Log(hash, SAVED.name, concat(...parts))
+  const log = new ParsedMapFile(hash, SAVED.name, concat(...parts))
   while (log.advance());
   return { ...log, isWhole: log.isWhole }
 }
@@ -184,7 +184,11 @@ t.test('the clock of a map counts uptime only within one boot (maps.md 8.1)', as
 })
 
 t.test('a file tells how many bytes follow its last record (maps.md 9.3)', async (t) => {
-  const log = new Log(hash, 'doors.v1', Uint8Array.of(...encodeSeal('doors.v1', 0), 1, 2, 3))
+  const log = new ParsedMapFile(
+    hash,
+    'doors.v1',
+    Uint8Array.of(...encodeSeal('doors.v1', 0), 1, 2, 3),
+  )
   while (log.advance());
   t.equal(log.tailBytes, 3)
 })

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { headOf } from '../../../protocol/maps/entry.ts'
 import { KEYS_MAX, PIECE_BYTES } from '../../../protocol/maps/maps.ts'
-import { Pull } from '../../../protocol/maps/merkle-sync.ts'
+import { MerkleSync } from '../../../protocol/maps/merkle-sync.ts'
 import { MerkleTree } from '../../../protocol/maps/merkle-tree.ts'
 import { encodeValue } from '../../../protocol/values/values.ts'
 import { entryOf, hash, Network } from './copies.ts'
@@ -127,25 +127,25 @@ t.test('an expiry spreads like a change (maps.md 8.2)', async (t) => {
 t.test('an answer has to fit its request (maps.md 5.2)', async (t) => {
   const branches = [Array(16).fill('x'.repeat(16))]
   const pullAt = (level) => {
-    const pull = new Pull(new MerkleTree(hash), false)
-    while (pull.next(1).level < level) {
-      pull.handleAnswer({ type: 'hashes', number: 1, peers: [], branches })
+    const merkleSync = new MerkleSync(new MerkleTree(hash), false)
+    while (merkleSync.next(1).level < level) {
+      merkleSync.handleAnswer({ type: 'hashes', number: 1, peers: [], branches })
     }
-    return pull
+    return merkleSync
   }
   const refuses = (pull, answer) =>
     t.throws(() => pull.handleAnswer({ number: 1, ...answer }), { rule: 'maps.md 5.2' })
   t.equal(pullAt(0).handleAnswer({ type: 'ids', number: 2, leaves: [[]] }), false)
   refuses(pullAt(0), { type: 'ids', leaves: [[]] })
   refuses(pullAt(0), { type: 'hashes', branches: [...branches, ...branches] })
-  const pull = pullAt(3)
+  const merkleSync = pullAt(3)
   const id = 'i'.repeat(20)
-  refuses(pull, { type: 'hashes', branches })
-  refuses(pull, { type: 'ids', leaves: [Array(2 * KEYS_MAX + 1).fill(id)] })
-  pull.handleAnswer({ type: 'ids', number: 1, leaves: [[id, id]] })
-  t.has(pull.next(1), { type: 'get', slots: { length: 1 } })
-  refuses(pull, { type: 'ids', leaves: [[]] })
-  refuses(pull, { type: 'entries', count: 0, entries: [] })
+  refuses(merkleSync, { type: 'hashes', branches })
+  refuses(merkleSync, { type: 'ids', leaves: [Array(2 * KEYS_MAX + 1).fill(id)] })
+  merkleSync.handleAnswer({ type: 'ids', number: 1, leaves: [[id, id]] })
+  t.has(merkleSync.next(1), { type: 'get', slots: { length: 1 } })
+  refuses(merkleSync, { type: 'ids', leaves: [[]] })
+  refuses(merkleSync, { type: 'entries', count: 0, entries: [] })
 })
 
 t.test('strangers, unknown messages and answers without a request change nothing', async (t) => {

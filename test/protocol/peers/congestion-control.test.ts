@@ -1,25 +1,29 @@
 /** How many attempts a node lets begin, by the delay of their answers. */
 
 import t from 'tap'
-import { Pace } from '../../../protocol/peers/congestion-control.ts'
-import { RoundTrips } from '../../../protocol/peers/round-trip-times.ts'
+import { CongestionControl } from '../../../protocol/peers/congestion-control.ts'
+import { RoundTripTimes } from '../../../protocol/peers/round-trip-times.ts'
 
 /** Begins as many dials as the pace allows, and answers them together. */
 class Rounds {
   now = 0
-  readonly pace: Pace
+  readonly congestionControl: CongestionControl
 
   constructor({ crowdCount = 10, roundTripMs = 0, kind = 'usual' } = {}) {
-    const roundTrips = new RoundTrips()
+    const roundTrips = new RoundTripTimes()
     roundTrips.add(roundTripMs, 0)
-    this.pace = new Pace({ kind, roundTripCount: 2, patienceMs: 150 }, { crowdCount, roundTrips })
+    this.congestionControl = new CongestionControl(
+      { kind, roundTripCount: 2, patienceMs: 150 },
+      { crowdCount, roundTrips },
+    )
   }
 
   /** @returns how many dials began. */
   begin(): number {
     let count = 0
-    this.now = Math.max(this.now, this.pace.nextAt)
-    for (; this.pace.nextAt <= this.now; count++) this.pace.handleBegin(this.now)
+    this.now = Math.max(this.now, this.congestionControl.nextAt)
+    for (; this.congestionControl.nextAt <= this.now; count++)
+      this.congestionControl.handleBegin(this.now)
     return count
   }
 
@@ -29,7 +33,8 @@ class Rounds {
       const count = this.begin()
       const beganAt = this.now
       this.now += ms
-      for (let left = count; left > 0; left--) this.pace.handleAnswer(beganAt, this.now)
+      for (let left = count; left > 0; left--)
+        this.congestionControl.handleAnswer(beganAt, this.now)
       return count
     })
   }
@@ -44,15 +49,15 @@ t.test('quick answers need no more room (harmony.md 7.12)', async (t) => {
 })
 
 t.test('the room does not grow while an older dial waits (harmony.md 7.12)', async (t) => {
-  const { pace } = new Rounds({ roundTripMs: 200 })
-  pace.handleBegin(0)
-  pace.handleBegin(1)
-  pace.handleAnswer(1, 101)
-  pace.handleBegin(101)
-  t.equal(pace.nextAt, 800)
-  pace.handleAnswer(0, 120)
-  for (const _ of [1, 2]) pace.handleBegin(120)
-  t.ok(pace.nextAt <= 120, 'both answers count now')
+  const { congestionControl } = new Rounds({ roundTripMs: 200 })
+  congestionControl.handleBegin(0)
+  congestionControl.handleBegin(1)
+  congestionControl.handleAnswer(1, 101)
+  congestionControl.handleBegin(101)
+  t.equal(congestionControl.nextAt, 800)
+  congestionControl.handleAnswer(0, 120)
+  for (const _ of [1, 2]) congestionControl.handleBegin(120)
+  t.ok(congestionControl.nextAt <= 120, 'both answers count now')
 })
 
 t.test('a delay that grows shrinks the room, once in a round (harmony.md 7.12)', async (t) => {
@@ -67,7 +72,7 @@ t.test('with room for one dial, late answers cause a pause (harmony.md 7.12)', a
   const rounds = new Rounds({ crowdCount: 300 })
   const pauseAfter = (ms: number) => {
     rounds.of(ms)
-    return Math.max(0, rounds.pace.nextAt - rounds.now)
+    return Math.max(0, rounds.congestionControl.nextAt - rounds.now)
   }
   t.same([100, 100, 1_100, 350, 9_000].map(pauseAfter), [0, 0, 0, 400, 3_400])
 })
@@ -110,7 +115,7 @@ t.test('a dead peer holds the next one back for a short time (harmony.md 7.12)',
   const waitMs = (surroundings) => {
     const rounds = new Rounds(surroundings)
     rounds.begin()
-    return rounds.pace.nextAt
+    return rounds.congestionControl.nextAt
   }
   t.equal(waitMs({ roundTripMs: 1 }), 150)
   t.equal(waitMs({ roundTripMs: 100 }), 400)
@@ -124,7 +129,7 @@ t.test(
     const rounds = new Rounds({ kind: 'first', crowdCount: 100 })
     rounds.of(5)
     t.equal(rounds.begin(), 2)
-    t.equal(rounds.pace.nextAt, 155)
+    t.equal(rounds.congestionControl.nextAt, 155)
   },
 )
 
@@ -134,14 +139,14 @@ t.test(
     const rounds = new Rounds({ kind: 'first', crowdCount: 100 })
     rounds.begin()
     rounds.now = 3_000
-    rounds.pace.handleEnd(0, 3_000)
+    rounds.congestionControl.handleEnd(0, 3_000)
     t.equal(rounds.begin(), 2)
-    t.equal(rounds.pace.nextAt, 3_150)
+    t.equal(rounds.congestionControl.nextAt, 3_150)
   },
 )
 
 t.test('the longest round trip counts for 5 s (harmony.md 7.12)', async (t) => {
-  const roundTrips = new RoundTrips()
+  const roundTrips = new RoundTripTimes()
   const after = ([ms, at]: number[]) => {
     roundTrips.add(ms, at)
     return roundTrips.longestMs

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import type { QueuedMessage } from '../../../protocol/peers/mailbox.ts'
-import { Outbox, sizeOf } from '../../../protocol/peers/mailbox-limits.ts'
+import { MailboxLimiter, sizeOf } from '../../../protocol/peers/mailbox-limits.ts'
 import { peerOf } from '../../support/peers.ts'
 
 const LIMITS = { queueBytesMax: 100, queueMessagesMax: 10, queueTotalBytesMax: 150 }
@@ -12,9 +12,9 @@ function shout(group: string, bytes: number): QueuedMessage {
 }
 
 /** Two peers with these numbers of waiting bytes. */
-function crew(outbox: Outbox, ...bytes: readonly number[]) {
+function crew(mailboxLimiter: MailboxLimiter, ...bytes: readonly number[]) {
   const peers = bytes.map((bytes, index) => {
-    const peer = peerOf(index + 1, outbox.create())
+    const peer = peerOf(index + 1, mailboxLimiter.create())
     for (const each of [bytes / 2, bytes / 2]) peer.mailbox.push(shout('A', each))
     return peer
   })
@@ -22,19 +22,19 @@ function crew(outbox: Outbox, ...bytes: readonly number[]) {
 }
 
 t.test('the peer with a full queue has to go, else the fullest one', async (t) => {
-  const outbox = new Outbox(LIMITS, new Map())
-  const peers = crew(outbox, 90, 50)
+  const mailboxLimiter = new MailboxLimiter(LIMITS, new Map())
+  const peers = crew(mailboxLimiter, 90, 50)
   const [ada, bob] = [...peers.values()]
   if (ada === undefined || bob === undefined) throw new Error('there are two')
-  t.equal(outbox.slowest(bob, shout('A', 10), peers), undefined)
-  t.equal(outbox.slowest(bob, shout('A', 11), peers), ada)
+  t.equal(mailboxLimiter.slowest(bob, shout('A', 10), peers), undefined)
+  t.equal(mailboxLimiter.slowest(bob, shout('A', 11), peers), ada)
   t.equal(
-    outbox.slowest(bob, { ...shout('A', 11), holders: 1 }, peers),
+    mailboxLimiter.slowest(bob, { ...shout('A', 11), holders: 1 }, peers),
     undefined,
     'it waits already',
   )
   for (const bytes of [60, 60]) ada.mailbox.push(shout('A', bytes))
-  t.equal(outbox.slowest(ada, shout('A', 0), peers), ada)
+  t.equal(mailboxLimiter.slowest(ada, shout('A', 0), peers), ada)
 })
 
 t.test('a group with a policy uses half of the queue', async (t) => {
@@ -42,12 +42,12 @@ t.test('a group with a policy uses half of the queue', async (t) => {
     ['drop-newest', 'refused'],
     ['drop-oldest', 'dropped'],
   ] as const) {
-    const outbox = new Outbox(LIMITS, new Map([['A', policy]]))
-    const [ada] = crew(outbox, 40).values()
+    const mailboxLimiter = new MailboxLimiter(LIMITS, new Map([['A', policy]]))
+    const [ada] = crew(mailboxLimiter, 40).values()
     if (ada === undefined) throw new Error('there is one')
-    t.equal(outbox.relieve(ada.mailbox, 'A'), 'room')
+    t.equal(mailboxLimiter.relieve(ada.mailbox, 'A'), 'room')
     for (const bytes of [20, 20]) ada.mailbox.push(shout('A', bytes))
-    t.equal(outbox.relieve(ada.mailbox, 'A'), outcome)
+    t.equal(mailboxLimiter.relieve(ada.mailbox, 'A'), outcome)
   }
 })
 

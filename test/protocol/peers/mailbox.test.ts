@@ -121,8 +121,8 @@ t.test('an epoch begins with the messages that never left (harmony.md 5.9)', asy
   t.notOk(mailbox.settled)
   t.equal(mailbox.unconfirmed, 1)
 
-  t.equal(mailbox.forsake(), 1)
-  t.equal(mailbox.forsake(), 0, 'lost once')
+  t.equal(mailbox.endSession(), 1)
+  t.equal(mailbox.endSession(), 0, 'lost once')
 
   mailbox.begin(HELLO)
   t.match(tally, { sent: 4, waiting: 2, unconfirmed: 0, confirmed: 1, lost: 1 })
@@ -199,7 +199,7 @@ t.test('content is followed by one PING of ZRE (harmony.md 5.8)', async (t) => {
   t.same(poll(mailbox), ['hello 1', 'whisper b 2', 'ping 3'])
 
   mailbox.clear()
-  mailbox.forsake()
+  mailbox.endSession()
   t.notOk(mailbox.ask(), 'nothing is left to ask about')
 })
 
@@ -207,17 +207,18 @@ t.test('at most 64 answers to PINGs wait (harmony.md 4.8)', async (t) => {
   const { mailbox } = create()
   mailbox.begin(HELLO)
   for (let count = 0; count < 64; count++) {
-    t.notOk(mailbox.answered)
+    t.notOk(mailbox.isAnswerQueueFull)
     mailbox.push(letter({ type: 'ping-ok' }))
   }
-  t.ok(mailbox.answered)
+  t.ok(mailbox.isAnswerQueueFull)
+  t.ok(mailbox.answered, 'also by its deprecated name')
   mailbox.poll()
   mailbox.poll()
-  t.notOk(mailbox.answered)
+  t.notOk(mailbox.isAnswerQueueFull)
   mailbox.push(letter({ type: 'ping-ok' }))
-  t.ok(mailbox.answered)
+  t.ok(mailbox.isAnswerQueueFull)
   mailbox.begin(HELLO)
-  t.notOk(mailbox.answered)
+  t.notOk(mailbox.isAnswerQueueFull)
 })
 
 t.test('a mailbox is full by bytes or messages, except the largest (harmony.md 7.6)', async (t) => {
@@ -392,7 +393,7 @@ t.test('a mailbox without an open connection has no wire', async (t) => {
   poll(mailbox)
   mailbox.push(whisper('b'))
   t.same(wire.take(), ['whisper b 3'])
-  t.equal(mailbox.forsake(), 2)
+  t.equal(mailbox.forsake(), 2, 'also by its deprecated name')
   mailbox.open()
   mailbox.push(whisper('c'))
   t.same(wire.take(), [])
@@ -431,7 +432,7 @@ const deed = fc.oneof(
   { weight: 9, arbitrary: fc.constant('poll') },
   { weight: 2, arbitrary: fc.constantFrom('drop A', 'drop B', 'confirm', 'confirmPing', 'open') },
   { weight: 3, arbitrary: fc.constantFrom('attach', 'attach', 'detach', 'clog', 'take') },
-  { weight: 1, arbitrary: fc.constantFrom('forsake', 'clear', 'begin') },
+  { weight: 1, arbitrary: fc.constantFrom('endSession', 'clear', 'begin') },
 )
 
 holds(
@@ -476,7 +477,7 @@ holds(
       else if (
         deed === 'open' ||
         deed === 'detach' ||
-        deed === 'forsake' ||
+        deed === 'endSession' ||
         deed === 'clear' ||
         deed === 'confirmPing'
       ) {

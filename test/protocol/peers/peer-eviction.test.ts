@@ -1,14 +1,14 @@
 /** Which peer gives way to a new one when too many are known. */
 
 import t from 'tap'
-import { Strangers } from '../../../protocol/peers/peer-eviction.ts'
+import { EvictionCandidates } from '../../../protocol/peers/peer-eviction.ts'
 import { peerOf } from '../../support/peers.ts'
 
 const NEWCOMER = { source: 'hello', reporter: '10.0.0.9', isUnreliable: false } as const
 
 /** A book of peers that were only reported, each by its own address. */
 function strangers(count: number) {
-  const book = new Strangers()
+  const book = new EvictionCandidates()
   const peers = Array.from({ length: count }, (_, index) => peerOf(index + 1))
   for (const peer of peers) {
     book.handleDiscovered(peer)

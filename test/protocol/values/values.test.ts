@@ -49,12 +49,12 @@ class Pair {
 
   subscription(subscription: string) {
     this.subscriptions.add(READER, subscription)
-    this.own.handleWishes(READER)
+    this.own.handleSubscriptions(READER)
   }
 
   withdraw(subscription: string) {
     this.subscriptions.remove(READER, subscription)
-    this.own.handleWishes(READER)
+    this.own.handleWishes(READER) // The deprecated name.
   }
 
   set(
@@ -345,14 +345,17 @@ t.test('a value that is no longer wanted ends at its next change (values.md 4.5)
   t.same(pair.deliver(), [['a undefined -> 2']], 'a peer without subscriptions wants everything')
 })
 
-t.test('wishes that come before the channel limit the first message (values.md 4.2)', async (t) => {
-  const pair = new Pair()
-  for (const key of ['a', 'b']) pair.set(key, 0)
-  pair.subscription('')
-  pair.subscription('b')
-  pair.own.handleEnter(READER)
-  t.same(pair.deliver(), [['b undefined -> 0']])
-})
+t.test(
+  'subscriptions that come before the channel limit the first message (values.md 4.2)',
+  async (t) => {
+    const pair = new Pair()
+    for (const key of ['a', 'b']) pair.set(key, 0)
+    pair.subscription('')
+    pair.subscription('b')
+    pair.own.handleEnter(READER)
+    t.same(pair.deliver(), [['b undefined -> 0']])
+  },
+)
 
 t.test(
   'a subscription that is made again finds what the reader has kept (values.md 4.6)',

@@ -175,13 +175,13 @@ t.test('a peer is closed if it breaks the TTL of its PING', async (t) => {
 
 t.test('after a pause of ours, a peer gets its full time again (zmtp.md 5.4)', async (t) => {
   const connection = connectionOf()
-  connection.excuse(60_000)
+  connection.restartDeadline(60_000)
   t.equal(connection.pollTimeout(), 60_000 + ZMTP_LIMITS.handshakeTimeoutMs)
   feed(connection, concat(GREETING, READY))
-  connection.excuse(61_000)
+  connection.restartDeadline(61_000)
   t.equal(connection.pollTimeout(), Number.POSITIVE_INFINITY, 'it has promised nothing')
   feed(connection, findVector(VECTORS, 'PING ttl 5 (0.5 s) then silence').bytes)
-  connection.excuse(62_000)
+  connection.excuse(62_000) // The deprecated name.
   t.equal(connection.pollTimeout(), 62_500)
   eventsOf(connection)
   connection.handleTimeout(62_500)

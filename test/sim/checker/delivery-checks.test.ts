@@ -20,7 +20,7 @@ function checker(steps: readonly string[]): string[] {
   const clock = { now: 0 }
   const nodes = new CheckedNodes(clock)
   const findings: string[] = []
-  const run = { clock, nodes, troubles: { has: () => false } }
+  const run = { clock, nodes, recentFaults: { has: () => false } }
   const checks = new MessageChecks(run, CONDITIONS, (invariant, { expected }) => {
     findings.push(`${invariant}: ${expected}`)
   })

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { RunThread } from '../../../sim/sweeps/worker-handle.ts'
+import { WorkerHandle } from '../../../sim/sweeps/worker-handle.ts'
 import { newFolder } from '../../support/folders.ts'
 
 const LEAK = `const kept = []
@@ -17,7 +17,7 @@ t.test('a thread that fills its heap ends alone, wherever the limit lies', async
   const entry = join(newFolder(t), 'leak.mjs')
   writeFileSync(entry, LEAK)
   for (let heapMib = 24; heapMib <= 72; heapMib += 3) {
-    const thread = new RunThread({ entry, heapMib, bundled: new Map() })
+    const thread = new WorkerHandle({ entry, heapMib, bundled: new Map() })
     await t.rejects(thread.loaded, { message: 'it ran out of memory' }, `with ${heapMib} MiB`)
     await thread.end()
   }

@@ -1,7 +1,7 @@
 /** Virtual time: the order in which things happen. */
 
 import t from 'tap'
-import { ResettableTimer, VirtualClock } from '../../../sim/world/clock.ts'
+import { ClockTimer, VirtualClock } from '../../../sim/world/clock.ts'
 import { Random } from '../../../sim/world/random.ts'
 
 function runAll(clock: VirtualClock): void {
@@ -30,7 +30,7 @@ t.test('entries run in the order of their times, then in the order of scheduling
 t.test('a rescheduled entry runs once, at its last time', async (t) => {
   const clock = new VirtualClock()
   const heard: string[] = []
-  const tell = (name: string) => new ResettableTimer(() => heard.push(`${name} ${clock.nowUs}`))
+  const tell = (name: string) => new ClockTimer(() => heard.push(`${name} ${clock.nowUs}`))
   const [later, sooner, never, both] = [tell('later'), tell('sooner'), tell('never'), tell('both')]
   for (const timer of [later, sooner, never, both]) clock.set(timer, 50)
   clock.set(later, 80)

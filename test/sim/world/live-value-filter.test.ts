@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { MessageTracer } from '../../../sim/checker/message-tracer.ts'
-import { Journal } from '../../../sim/checker/recent-history.ts'
+import { RecentHistory } from '../../../sim/checker/recent-history.ts'
 import { Simulation } from '../../../sim/index.ts'
 
 /** One node sets a value, whispers, and takes the value back. */
@@ -43,7 +43,7 @@ for (const fidelity of ['wire', 'message'] as const) {
   t.test(`a trace has live values as values, ${fidelity}`, async (t) => {
     const simulation = new Simulation({ seed: 1, fidelity })
     const lines = []
-    const journal = new Journal((line) => lines.push(JSON.parse(line)))
+    const journal = new RecentHistory((line) => lines.push(JSON.parse(line)))
     simulation.observe(journal)
     simulation.observe(new MessageTracer(journal))
     await exchange(simulation)

@@ -30,12 +30,12 @@ const ALL = {
 
 t.test('the variable of each flag for the network means what it does in the command', async (t) => {
   const optionsOf = (variables) => {
-    const verb = new Subcommand('peers', { io: { variables }, exitCode: 0 })
-    withNetwork(withName(verb))
-    verb.complete()
-    const names = verb.options.map((flag) => verb.variableFor(flag))
+    const subcommand = new Subcommand('peers', { io: { variables }, exitCode: 0 })
+    withNetwork(withName(subcommand))
+    subcommand.complete()
+    const names = subcommand.options.map((flag) => subcommand.variableFor(flag))
     t.same(names.sort(), [...Object.keys(ALL), 'LYRE_OPEN', 'LYRE_PROJECT', 'LYRE_DEV'].sort())
-    return nodeOptions(verb.opts())
+    return nodeOptions(subcommand.opts())
   }
   for (const variables of [ALL, { ...ALL, LYRE_IPV6: '0', LYRE_MAILBOX_PORT: 'udp://a:53' }]) {
     t.strictSame(withVariables({}, variables, noKey), optionsOf(variables))

@@ -6,7 +6,7 @@ import type { Control } from '../../shared/controls.ts'
 import { isOverdue, startDeadline, UNREACHABLE } from '../operations/start-deadline.ts'
 import { cardKeysOf } from '../overview/card-keys.ts'
 import type { Card } from '../overview/cards.ts'
-import type { Viewer } from '../page-state.ts'
+import type { PageState } from '../page-state.ts'
 import { label, plain } from '../text-formatting.ts'
 import { ControlCalls } from './control-calls.ts'
 import { Input } from './control-inputs.tsx'
@@ -16,7 +16,7 @@ import { RecentControls } from './recent-controls.ts'
 const PATIENCE_MS = 3_000
 
 export interface ControlsProps {
-  readonly viewer: Viewer
+  readonly pageState: PageState
   readonly card: Card
 }
 
@@ -35,30 +35,31 @@ export function draw(place: Element, props: ControlsProps | undefined): void {
   render(controls, place)
 }
 
-function callsOf({ viewer, card, control }: ControlProps): ControlCalls {
+function callsOf({ pageState, card, control }: ControlProps): ControlCalls {
   const ofNode = allCalls.get(card.key) ?? new Map<string, ControlCalls>()
   const known = ofNode.get(control.key)
   if (known !== undefined) return known
 
-  const present = new Set(cardKeysOf(viewer.viewModel?.nodes ?? []).values())
+  const present = new Set(cardKeysOf(pageState.viewModel?.nodes ?? []).values())
   for (const key of allCalls.keys()) if (!present.has(key)) allCalls.delete(key)
   const calls = new ControlCalls(
-    (command) => viewer.request(command),
-    () => viewer.change({}),
+    (command) => pageState.request(command),
+    () => pageState.change({}),
   )
   allCalls.set(card.key, ofNode.set(control.key, calls))
   return calls
 }
 
 function ControlRow(props: ControlProps): VNode {
-  const { viewer, card, control } = props
+  const { pageState, card, control } = props
   const { node, target, key, title } = control
   const calls = callsOf(props)
   const isBusy = calls.openId !== undefined
   const isSlow = useIsSlow(calls.openId)
   const obstacle = obstacleOf(props)
   const startBy = calls.sent?.target.startBy
-  const failure = startBy !== undefined && isOverdue(viewer, startBy) ? UNREACHABLE : calls.failure
+  const failure =
+    startBy !== undefined && isOverdue(pageState, startBy) ? UNREACHABLE : calls.failure
 
   // A door must not open minutes after the tap, when its node returns.
   const isGone = card.node.condition === 'gone'
@@ -74,7 +75,7 @@ function ControlRow(props: ControlProps): VNode {
           row={card.rows.find((row) => row.key === key)}
           isBusy={isBusy}
           send={(...args) =>
-            target && void calls.send({ node, ...target, startBy: startDeadline(viewer) }, args)
+            target && void calls.send({ node, ...target, startBy: startDeadline(pageState) }, args)
           }
         />
       </fieldset>
@@ -104,10 +105,10 @@ function useIsSlow(openId: number | undefined): boolean {
 }
 
 /** Why the control is disabled. */
-function obstacleOf({ viewer, card: { node }, control }: ControlProps): string | undefined {
+function obstacleOf({ pageState, card: { node }, control }: ControlProps): string | undefined {
   const name = label(control.call)
-  if (!viewer.viewModel?.canAct) return 'This page only shows.'
-  if (!viewer.isConnected) return 'No connection to the server.'
+  if (!pageState.viewModel?.canAct) return 'This page only shows.'
+  if (!pageState.isConnected) return 'No connection to the server.'
   if (node.condition === 'gone' || node.condition === 'silent') return 'The device is away.'
   if (!control.isAllowed) return `This page lacks the right to call ${name}.`
   if (!control.target) return `The device does not offer ${name}.`

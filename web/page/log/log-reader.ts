@@ -1,7 +1,7 @@
 // Asks the server for the log while the view is visible.
 
 import type { LogFilter, LogPage, LogQuery } from '../../shared/log.ts'
-import type { Viewer } from '../page-state.ts'
+import type { PageState } from '../page-state.ts'
 import { LogList } from './log-list.ts'
 
 const REFRESH_MS = 400
@@ -14,17 +14,17 @@ export class LogReader {
   failure: string | undefined
   /** Added to the time of a row, this gives the browser's wall-clock time. */
   clockOffsetMs = 0
-  readonly #viewer: Viewer
+  readonly #pageState: PageState
   readonly #draw: () => void
   #wanted: LogList
   #wantsEarlier = false
   #isOpen = true
   #wake = (): void => {}
 
-  constructor(viewer: Viewer, draw: () => void) {
-    this.#viewer = viewer
+  constructor(pageState: PageState, draw: () => void) {
+    this.#pageState = pageState
     this.#draw = draw
-    this.list = this.#wanted = new LogList(viewer.log)
+    this.list = this.#wanted = new LogList(pageState.log)
     void this.#follow()
   }
 
@@ -82,7 +82,7 @@ export class LogReader {
   async #ask(readLog: LogQuery): Promise<LogPage | undefined> {
     try {
       const askedAt = performance.now()
-      const page = await this.#viewer.request<LogPage>({ readLog })
+      const page = await this.#pageState.request<LogPage>({ readLog })
       const offsetMs = Date.now() - page.now
       // Ignore small changes of the offset, so that varying latency does not make the displayed times flicker.
       const noiseMs = 2_000 + performance.now() - askedAt

@@ -8,7 +8,7 @@ import type * as script from './log-view.tsx'
 
 let view: typeof script | undefined
 
-export function LogPane({ viewer }: PaneProps): VNode {
+export function LogPane({ pageState }: PaneProps): VNode {
   const place = useRef<HTMLDivElement>(null)
   const [hasFailed, setFailed] = useState(false)
 
@@ -17,13 +17,13 @@ export function LogPane({ viewer }: PaneProps): VNode {
     Promise.all([load('lyre/log.js'), loadStyles('lyre/log.css')]).then(
       ([loaded]) => {
         view = loaded
-        viewer.change({})
+        pageState.change({})
       },
       () => setFailed(true),
     )
   }, [hasFailed])
 
-  useLayoutEffect(() => view?.draw(place.current!, viewer))
+  useLayoutEffect(() => view?.draw(place.current!, pageState))
   useLayoutEffect(() => {
     const element = place.current!
     return () => view?.draw(element, undefined)

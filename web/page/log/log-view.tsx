@@ -3,7 +3,7 @@
 import { render, type VNode } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
 import { LEVELS, type LogFilter, type LogPage, SEARCH_LENGTH_MAX } from '../../shared/log.ts'
-import type { Viewer } from '../page-state.ts'
+import type { PageState } from '../page-state.ts'
 import { Icon } from '../shared-components.tsx'
 import { counted, dayTime, inOrder, label, plain } from '../text-formatting.ts'
 import { LogReader } from './log-reader.ts'
@@ -11,25 +11,25 @@ import { Rows } from './log-rows.tsx'
 
 const TITLES = { error: 'Errors', warning: 'Warnings', info: 'Info', debug: 'Debug' } as const
 
-/** Draws the view into an element, or removes it if there is no viewer. */
-export function draw(element: Element, viewer: Viewer | undefined): void {
-  render(viewer && <LogView viewer={viewer} />, element)
+/** Draws the view into an element, or removes it if there is no page state. */
+export function draw(element: Element, pageState: PageState | undefined): void {
+  render(pageState && <LogView pageState={pageState} />, element)
 }
 
-function LogView({ viewer }: { readonly viewer: Viewer }): VNode {
+function LogView({ pageState }: { readonly pageState: PageState }): VNode {
   const [, setCount] = useState(0)
-  const [reader] = useState(() => new LogReader(viewer, () => setCount((count) => count + 1)))
+  const [reader] = useState(() => new LogReader(pageState, () => setCount((count) => count + 1)))
   useLayoutEffect(() => () => reader.close(), [])
 
-  reader.choose(viewer.log)
+  reader.choose(pageState.log)
   const choose = (changes: Partial<LogFilter>): void =>
-    viewer.change({ log: { ...viewer.log, ...changes } })
+    pageState.change({ log: { ...pageState.log, ...changes } })
 
   const { rows, page, filter } = reader.list
   return (
     <>
-      <Filters filter={viewer.log} page={page} choose={choose} />
-      {reader.failure !== undefined && viewer.isConnected && (
+      <Filters filter={pageState.log} page={page} choose={choose} />
+      {reader.failure !== undefined && pageState.isConnected && (
         <p role="alert" class="empty warn sentence">
           {plain(reader.failure)}
         </p>

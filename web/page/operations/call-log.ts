@@ -2,7 +2,7 @@
 
 import type { CallError } from '../../../src/libraries/services/errors.ts'
 import type { CallReply, Invocation, ShownValue } from '../../shared/operations.ts'
-import type { Viewer } from '../page-state.ts'
+import type { PageState } from '../page-state.ts'
 import type { CallRequest } from './call-form.ts'
 import { redrawWhenOverdue, startDeadline } from './start-deadline.ts'
 
@@ -34,14 +34,14 @@ export function isOpen({ state }: LoggedCall): boolean {
 export class CallLog {
   /** The logged calls, newest first. */
   calls: readonly LoggedCall[] = []
-  readonly #viewer: Viewer
+  readonly #pageState: PageState
   readonly #update: () => void
   #count = 0
   /** The last request as JSON, when it was sent, and any warnings about its arguments that made the server hold it back. */
   #last = { json: '', at: 0, doubts: [] as readonly string[] }
 
-  constructor(viewer: Viewer, update: () => void) {
-    this.#viewer = viewer
+  constructor(pageState: PageState, update: () => void) {
+    this.#pageState = pageState
     this.#update = update
   }
 
@@ -60,7 +60,7 @@ export class CallLog {
   async call(request: CallRequest, nodeName: string | undefined): Promise<void> {
     if (this.isBusyWith(request)) return
     const id = ++this.#count
-    const startBy = startDeadline(this.#viewer)
+    const startBy = startDeadline(this.#pageState)
     const isConfirmed = this.doubtsAbout(request).length > 0
     const invoke: Invocation = { ...request, id, isConfirmed, startBy }
     const last = { json: JSON.stringify(request), at: performance.now(), doubts: [] }
@@ -81,7 +81,7 @@ export class CallLog {
 
     const stopTimer = redrawWhenOverdue(this.#update)
     try {
-      const reply = await this.#viewer.request<CallReply>({ invoke })
+      const reply = await this.#pageState.request<CallReply>({ invoke })
       if (reply.step === 'doubts') {
         Object.assign(last, { doubts: reply.doubts })
         this.calls = this.calls.filter((each) => each !== call)
@@ -96,7 +96,7 @@ export class CallLog {
   cancel(call: LoggedCall): void {
     call.state = call.state === 'streaming' ? 'ended' : 'cancelled'
     // A server that has forgotten the tab has cancelled the call itself.
-    this.#viewer.request({ cancelCall: call.id }).catch(() => {})
+    this.#pageState.request({ cancelCall: call.id }).catch(() => {})
     this.#update()
   }
 
@@ -115,7 +115,7 @@ export class CallLog {
       this.#update()
       // Backpressure: takes one value per animation frame, and none while the tab is hidden.
       await new Promise(requestAnimationFrame)
-      reply = await this.#viewer.request<CallReply>({ nextOf: call.id })
+      reply = await this.#pageState.request<CallReply>({ nextOf: call.id })
     }
   }
 }

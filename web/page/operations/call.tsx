@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import type { Viewer } from '../page-state.ts'
+import type { PageState } from '../page-state.ts'
 import { clockTime, counted, plain } from '../text-formatting.ts'
 import { isOpen, type LoggedCall } from './call-log.ts'
 import { Name, Tag } from './list-components.tsx'
@@ -10,10 +10,10 @@ import { isOverdue, UNREACHABLE } from './start-deadline.ts'
 
 export function Call(props: {
   readonly call: LoggedCall
-  readonly viewer: Viewer
+  readonly pageState: PageState
   readonly onCancel: () => void
 }): VNode {
-  const { call, viewer } = props
+  const { call, pageState } = props
   const { request, nodeName, at, state, values, valueCount, error } = call
   const card = useRef<HTMLLIElement>(null)
   const isWaiting = state === 'waiting'
@@ -28,7 +28,7 @@ export function Call(props: {
   const kind =
     state === 'failed' ? 'bad' : state === 'lost' || state === 'cancelled' ? 'warn' : undefined
   const notes = {
-    waiting: isOverdue(viewer, call.startBy) ? UNREACHABLE : '',
+    waiting: isOverdue(pageState, call.startBy) ? UNREACHABLE : '',
     streaming: `${counted(valueCount, 'value')}, the latest first`,
     ended: `${counted(valueCount, 'value')}, the latest first`,
     done: valueCount === 0 ? 'The method returned nothing.' : '',

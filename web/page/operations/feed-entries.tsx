@@ -3,15 +3,18 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { FeedTail } from '../../shared/feeds.ts'
-import type { Viewer } from '../page-state.ts'
+import type { PageState } from '../page-state.ts'
 import { dayTime, label, plain } from '../text-formatting.ts'
 import { Name } from './list-components.tsx'
 
-export function FeedEntries(props: { readonly name: string; readonly viewer: Viewer }): VNode {
+export function FeedEntries(props: {
+  readonly name: string
+  readonly pageState: PageState
+}): VNode {
   const [tail, setTail] = useState<FeedTail>()
   const refresh = (): void => {
     setTail(undefined)
-    props.viewer
+    props.pageState
       .request<FeedTail>({ feedTail: props.name })
       .then(setTail, ({ message }: Error) => setTail({ entries: [], warnings: [message] }))
   }

@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact'
 import type { FeedRow } from '../../shared/operations.ts'
-import type { Viewer } from '../page-state.ts'
+import type { PageState } from '../page-state.ts'
 import { FeedEntries } from './feed-entries.tsx'
 import { Name, numberOf, Rows, sizeOf, Tag, type Trouble } from './list-components.tsx'
 
@@ -26,10 +26,10 @@ function troubleOfReader({ backlog, isPresent }: Reader, feed: FeedRow): Trouble
 
 export function Feeds({
   rows,
-  viewer,
+  pageState,
 }: {
   readonly rows: readonly FeedRow[]
-  readonly viewer: Viewer
+  readonly pageState: PageState
 }): VNode {
   return (
     <Rows
@@ -40,12 +40,12 @@ export function Feeds({
       }
       troubleOf={troubleOfFeed}
     >
-      {(row) => <Feed key={row.uuid + row.name} row={row} viewer={viewer} />}
+      {(row) => <Feed key={row.uuid + row.name} row={row} pageState={pageState} />}
     </Rows>
   )
 }
 
-function Feed({ row, viewer }: { readonly row: FeedRow; readonly viewer: Viewer }): VNode {
+function Feed({ row, pageState }: { readonly row: FeedRow; readonly pageState: PageState }): VNode {
   const { name, node, roles, entries, bytes, bytesMax, readers } = row
   const trouble = troubleOfFeed(row)
   const size = `${numberOf(entries)} ${entries === 1 ? 'entry' : 'entries'}, ${sizeOf(bytes)} of ${sizeOf(bytesMax)}`
@@ -78,7 +78,7 @@ function Feed({ row, viewer }: { readonly row: FeedRow; readonly viewer: Viewer 
       {trouble === 'bad' && (
         <p class="problem">The backlog nearly fills the feed, which then deletes unread entries.</p>
       )}
-      {entries > 0 && <FeedEntries name={name} viewer={viewer} />}
+      {entries > 0 && <FeedEntries name={name} pageState={pageState} />}
     </li>
   )
 }

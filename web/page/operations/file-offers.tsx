@@ -14,7 +14,7 @@ import {
 import type { TabLine } from '../../shared/tab-protocol.ts'
 import type { FailedUpdate, ViewModel } from '../../shared/view-model.ts'
 import { groupBy } from '../group-by.ts'
-import type { Viewer } from '../page-state.ts'
+import type { PageState } from '../page-state.ts'
 import { Icon, type PaneProps } from '../shared-components.tsx'
 import { counted, label, plain } from '../text-formatting.ts'
 import { Name, numberOf, Rows, Search, sizeOf, Tag, type Trouble } from './list-components.tsx'
@@ -133,7 +133,7 @@ function keyOf({ id, group, name, from }: OfferRow): OfferKey {
 
 /** Sends a command, and returns its latest reply. The command is sent again whenever `command` or `round` changes. */
 function useReply<Reply>(
-  viewer: Viewer,
+  pageState: PageState,
   command: TabLine,
   round: number,
 ): Reply | Error | undefined {
@@ -141,7 +141,7 @@ function useReply<Reply>(
   useEffect(() => {
     let isWanted = true
     const take = (given: Reply | Error): unknown => isWanted && setReply(given)
-    viewer.request<Reply>(command).then(take, take)
+    pageState.request<Reply>(command).then(take, take)
     return () => {
       isWanted = false
     }
@@ -149,13 +149,13 @@ function useReply<Reply>(
   return reply
 }
 
-function Files({ viewer, viewModel, row }: OfferProps): VNode {
+function Files({ pageState, viewModel, row }: OfferProps): VNode {
   const offer = keyOf(row)
   const [search, setSearch] = useState('')
   const [attempt, setAttempt] = useState(0)
   const [problem, setProblem] = useState('')
   const [begun] = useState(new Set<string | undefined>())
-  const listed = useReply<OfferFiles>(viewer, { offerFiles: offer, search }, attempt)
+  const listed = useReply<OfferFiles>(pageState, { offerFiles: offer, search }, attempt)
 
   const download = async (file?: string): Promise<void> => {
     if (begun.has(file)) return
@@ -164,7 +164,7 @@ function Files({ viewer, viewModel, row }: OfferProps): VNode {
 
     try {
       const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
-      const ticket = await viewer.request<string>({ download: offer, file, timeZone })
+      const ticket = await pageState.request<string>({ download: offer, file, timeZone })
       // The attribute `download` keeps the browser on this page even if the server refuses.
       Object.assign(document.createElement('a'), {
         href: DOWNLOAD_PATH + ticket,
@@ -196,7 +196,7 @@ function Files({ viewer, viewModel, row }: OfferProps): VNode {
       <div class="spread">
         <h3>Files</h3>
         {viewModel.canAct && row.files > 1 && row.fitsArchive && (
-          <button type="button" disabled={!viewer.isConnected} onClick={() => download()}>
+          <button type="button" disabled={!pageState.isConnected} onClick={() => download()}>
             Download all as ZIP
           </button>
         )}
@@ -221,7 +221,7 @@ function Files({ viewer, viewModel, row }: OfferProps): VNode {
                 class="round"
                 title="Download"
                 aria-label={`Download ${label(name, 255)}`}
-                disabled={!viewer.isConnected}
+                disabled={!pageState.isConnected}
                 onClick={() => download(name)}
               >
                 <Icon name="download" />
@@ -236,9 +236,9 @@ function Files({ viewer, viewModel, row }: OfferProps): VNode {
   )
 }
 
-function Members({ viewer, row }: OfferProps): VNode | null {
-  const { answerCount } = operatorOf(viewer)
-  const members = useReply<OfferMembers>(viewer, { offerMembers: keyOf(row) }, answerCount)
+function Members({ pageState, row }: OfferProps): VNode | null {
+  const { answerCount } = operatorOf(pageState)
+  const members = useReply<OfferMembers>(pageState, { offerMembers: keyOf(row) }, answerCount)
   if (members === undefined || members instanceof Error) return null
   return <MemberList members={members} />
 }

@@ -6,7 +6,7 @@ import type { MapEntry } from '../../../src/libraries/maps/types.ts'
 import type { MapCopy } from '../../client/map-replica.ts'
 import type { KeysCheck, TypedValue } from '../../shared/maps.ts'
 import { type Edits, type Filled, fill, hasMistake } from '../fields/field-texts.ts'
-import type { Viewer } from '../page-state.ts'
+import type { PageState } from '../page-state.ts'
 import { label, plain } from '../text-formatting.ts'
 import { type KeyChange, KeyChanges } from './map-changes.ts'
 import { doubtsOf, listNodes, type Outcome, objectionsOf, write } from './map-saving.ts'
@@ -37,7 +37,7 @@ interface Change {
 }
 
 interface EditedMap {
-  readonly viewer: Viewer
+  readonly pageState: PageState
   readonly copy: MapCopy
   readonly stranded: readonly MapEntry[]
   readonly settings: DeclaredSettings
@@ -136,7 +136,7 @@ function seenVersion(copy: MapCopy, key: string): number {
 
 /** Asks the holders first, and writes only if nothing is in doubt or the user has confirmed it. */
 async function saveChange(
-  { viewer, copy, settings }: EditedMap,
+  { pageState, copy, settings }: EditedMap,
   { draft, key, previous, filled }: Change,
   isConfirmed: boolean,
   onWritten: () => void,
@@ -144,7 +144,10 @@ async function saveChange(
   const word = filled === undefined ? draft.text : filled.word
   if (word === undefined) return { kind: 'failed', text: 'Nothing was changed.' }
   const replaces = seenVersion(copy, key)
-  const typed = await viewer.request<TypedValue>({ readValue: word, expires: draft.expires.trim() })
+  const typed = await pageState.request<TypedValue>({
+    readValue: word,
+    expires: draft.expires.trim(),
+  })
   // Bytes and an object with the field `base64` look the same as JSON, so the last value decides.
   const isObject = filled || Object.hasOwn(Object((draft.taken ?? previous)?.value), 'base64')
   const entry = { key, value: typed.value, ...(isObject && { isBytes: false }) }

@@ -6,7 +6,7 @@ import type { MapEntry } from '../../../src/libraries/maps/types.ts'
 import { MapCopy } from '../../client/map-replica.ts'
 import type { KeysCheck } from '../../shared/maps.ts'
 import type { DescriptionRow } from '../../shared/operations.ts'
-import type { Viewer } from '../page-state.ts'
+import type { PageState } from '../page-state.ts'
 import { counted, inOrder, plain } from '../text-formatting.ts'
 import { numberOf, Search } from './list-components.tsx'
 import { type Row, textOf, useEditor } from './map-editor.ts'
@@ -20,7 +20,7 @@ const MORE_ROWS = 50
 /** Which map the view shows. */
 interface ViewProps {
   readonly name: string
-  readonly viewer: Viewer
+  readonly pageState: PageState
   readonly canAct: boolean
   readonly descriptions: readonly DescriptionRow[]
 }
@@ -32,7 +32,7 @@ export function draw(element: Element, props: ViewProps | undefined): void {
 
 /** Follows a map while the component is there. `version` grows with each change. */
 function useCopy(
-  viewer: Viewer,
+  pageState: PageState,
   name: string,
 ): { copy: MapCopy; version: number; error: Error | undefined } {
   const changeCount = useRef(0)
@@ -40,11 +40,11 @@ function useCopy(
   const copy = useMemo(
     () =>
       new MapCopy(name, {
-        request: (command) => viewer.request(command),
+        request: (command) => pageState.request(command),
         change: () => changeCount.current++,
         answered: (error) => setState({ version: changeCount.current, error }),
       }),
-    [viewer, name],
+    [pageState, name],
   )
   useEffect(() => {
     void copy.follow()
@@ -96,14 +96,14 @@ function useRefused(copy: MapCopy, settings: DeclaredSettings): readonly string[
   return refused
 }
 
-function OpenMap({ name, viewer, canAct, descriptions }: ViewProps): VNode {
-  const { copy, version, error } = useCopy(viewer, name)
+function OpenMap({ name, pageState, canAct, descriptions }: ViewProps): VNode {
+  const { copy, version, error } = useCopy(pageState, name)
   const [search, setSearch] = useState('')
   const [countMax, setCountMax] = useState(SHORT_LIST)
   const stranded = useStranded(copy)
   const settings = useMemo(() => new DeclaredSettings(name, descriptions), [name, descriptions])
   const refused = useRefused(copy, settings)
-  const editor = useEditor({ viewer, copy, stranded, settings })
+  const editor = useEditor({ pageState, copy, stranded, settings })
 
   const keys = useMemo(
     () => keysOf(copy, settings),

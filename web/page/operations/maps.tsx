@@ -24,7 +24,7 @@ export function Maps(props: PaneProps & { readonly rows: readonly PeerMap[] }): 
   )
 }
 
-function MapCard({ row, viewer, viewModel }: PaneProps & { readonly row: PeerMap }): VNode {
+function MapCard({ row, pageState, viewModel }: PaneProps & { readonly row: PeerMap }): VNode {
   const place = useRef<HTMLDivElement>(null)
   const [state, setState] = useState<'closed' | 'loading' | 'open' | 'failed'>('closed')
 
@@ -35,8 +35,8 @@ function MapCard({ row, viewer, viewModel }: PaneProps & { readonly row: PeerMap
     setState((now) => (now === 'closed' ? now : view === undefined ? 'failed' : 'open'))
   }
 
-  const { descriptions = [] } = operatorOf(viewer).overview ?? {}
-  const props = { name: row.name, viewer, canAct: viewModel.canAct, descriptions }
+  const { descriptions = [] } = operatorOf(pageState).overview ?? {}
+  const props = { name: row.name, pageState, canAct: viewModel.canAct, descriptions }
   useLayoutEffect(() => view?.draw(place.current!, state === 'open' ? props : undefined))
   useLayoutEffect(() => {
     const element = place.current!

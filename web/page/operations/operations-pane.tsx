@@ -31,7 +31,7 @@ const EMPTY: Readonly<Record<Topic, readonly [text: string, code: string]>> = {
 }
 
 export function OperationsPane(props: PaneProps): VNode {
-  const operator = useOperator(props.viewer)
+  const operator = useOperator(props.pageState)
   useLayoutEffect(() => {
     if (!operator.isTopicNew) return
     operator.isTopicNew = false
@@ -65,7 +65,7 @@ export function OperationsPane(props: PaneProps): VNode {
     ),
     maps: maps.length > 0 && <Maps {...props} rows={maps} />,
     roles: roles.length > 0 && <Roles rows={roles} />,
-    feeds: feeds.length > 0 && <Feeds rows={feeds} viewer={props.viewer} />,
+    feeds: feeds.length > 0 && <Feeds rows={feeds} pageState={props.pageState} />,
     offers: troubles.offers.length > 0 && (
       <>
         <ul class="cards">

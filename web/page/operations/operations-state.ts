@@ -2,7 +2,7 @@
 
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { Overview } from '../../shared/operations.ts'
-import type { Viewer } from '../page-state.ts'
+import type { PageState } from '../page-state.ts'
 import { CallForm, type ChosenNode } from './call-form.ts'
 import type { CallLog } from './call-log.ts'
 
@@ -12,18 +12,18 @@ export type Topic = (typeof TOPICS)[number]
 
 const REFRESH_MS = 500
 
-const operators = new WeakMap<Viewer, Operator>()
+const operators = new WeakMap<PageState, Operator>()
 
-/** The Operator of a viewer, created at first use. */
-export function operatorOf(viewer: Viewer): Operator {
-  const operator = operators.get(viewer) ?? new Operator(viewer)
-  operators.set(viewer, operator)
+/** The Operator of a page state, created at first use. */
+export function operatorOf(pageState: PageState): Operator {
+  const operator = operators.get(pageState) ?? new Operator(pageState)
+  operators.set(pageState, operator)
   return operator
 }
 
 /** Polls the overview while the component is mounted, and renders the component again after each change. */
-export function useOperator(viewer: Viewer): Operator {
-  const operator = operatorOf(viewer)
+export function useOperator(pageState: PageState): Operator {
+  const operator = operatorOf(pageState)
   const [, setCount] = useState(0)
   useLayoutEffect(() => operator.show(() => setCount((count) => count + 1)), [operator])
   return operator
@@ -45,12 +45,12 @@ export class Operator {
   readonly form = new CallForm()
   /** The script of the form creates it, so that a first visit does not load it. */
   log: CallLog | undefined
-  readonly #viewer: Viewer
+  readonly #pageState: PageState
   #draw: (() => void) | undefined
   #isFollowing = false
 
-  constructor(viewer: Viewer) {
-    this.#viewer = viewer
+  constructor(pageState: PageState) {
+    this.#pageState = pageState
   }
 
   /** Polls the overview while the view is visible. @returns a function that stops the polling. */
@@ -82,13 +82,13 @@ export class Operator {
   /** Opens the view at a topic. */
   open(topic: Topic): void {
     this.goTo(topic)
-    this.#viewer.change({ pane: 'operate' })
+    this.#pageState.change({ pane: 'operate' })
   }
 
   async #follow(): Promise<void> {
     this.#isFollowing = true
     while (this.#draw !== undefined) {
-      const changes = await this.#viewer.request<Overview>({ overview: true }).catch(() => {})
+      const changes = await this.#pageState.request<Overview>({ overview: true }).catch(() => {})
       if (changes) this.overview = { ...this.overview, ...changes }
       this.answerCount++
       this.update()

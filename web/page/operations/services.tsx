@@ -43,8 +43,8 @@ function settle(
   return { nodes, targets }
 }
 
-function Caller({ viewer, rows, operator }: CallerProps): VNode {
-  operator.log ??= new CallLog(viewer, () => operator.update())
+function Caller({ pageState, rows, operator }: CallerProps): VNode {
+  operator.log ??= new CallLog(pageState, () => operator.update())
   const { form, log } = operator
   const { nodes, targets } = settle(operator, rows)
   const { node, request } = form
@@ -53,7 +53,7 @@ function Caller({ viewer, rows, operator }: CallerProps): VNode {
   const doubts = log.doubtsAbout(request)
 
   const isReady = (): boolean =>
-    viewer.isConnected && settle(operator, rows).targets.length > 0 && form.request.method !== ''
+    pageState.isConnected && settle(operator, rows).targets.length > 0 && form.request.method !== ''
   const change = (act: (value: string) => unknown) => (value: string) => {
     act(value)
     operator.update()
@@ -139,7 +139,7 @@ function Caller({ viewer, rows, operator }: CallerProps): VNode {
       </form>
       <ol class="cards" aria-label="Calls">
         {log.calls.map((call) => (
-          <Call key={call.id} call={call} viewer={viewer} onCancel={() => log.cancel(call)} />
+          <Call key={call.id} call={call} pageState={pageState} onCancel={() => log.cancel(call)} />
         ))}
       </ol>
     </>

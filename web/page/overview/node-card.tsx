@@ -18,11 +18,11 @@ const SHORT_VALUE = 9
 type CardProps = PaneProps & { readonly card: Card }
 
 export function NodeCard(props: CardProps): VNode {
-  const { viewer, card } = props
+  const { pageState, card } = props
   const { node, troubles, readings } = card
   const showAll = (): void => {
-    viewer.table.filter = node.name
-    viewer.change({ pane: 'values' })
+    pageState.table.filter = node.name
+    pageState.change({ pane: 'values' })
   }
 
   return (
@@ -33,7 +33,7 @@ export function NodeCard(props: CardProps): VNode {
             type="button"
             class="link"
             title={label(node.name, 255)}
-            onClick={() => viewer.choose(node.id)}
+            onClick={() => pageState.choose(node.id)}
           >
             <Dot {...node} />
             <Clipped text={label(node.name, 255)} />
@@ -70,8 +70,8 @@ export function NodeCard(props: CardProps): VNode {
   )
 }
 
-function Reading({ viewer, viewModel, row }: PaneProps & { readonly row: ValueRow }): VNode {
-  const { plots, trends } = viewer
+function Reading({ pageState, viewModel, row }: PaneProps & { readonly row: ValueRow }): VNode {
+  const { plots, sparklines } = pageState
   const ageMs = viewModel.now - row.setAt
   const content = (
     <>
@@ -89,10 +89,10 @@ function Reading({ viewer, viewModel, row }: PaneProps & { readonly row: ValueRo
   )
   if (row.line === undefined) return <div class="reading">{content}</div>
 
-  const { line, area } = trends.pathsOf(row.id)
+  const { line, area } = sparklines.pathsOf(row.id)
   const plot = (): void => {
     if (!plots.has(row.key)) plots.toggle(row.key)
-    viewer.change({ pane: 'values' })
+    pageState.change({ pane: 'values' })
   }
 
   return (
@@ -107,7 +107,7 @@ function Reading({ viewer, viewModel, row }: PaneProps & { readonly row: ValueRo
   )
 }
 
-function Chips({ viewer, viewModel, card: { node, duties, methods } }: CardProps): VNode | null {
+function Chips({ pageState, viewModel, card: { node, duties, methods } }: CardProps): VNode | null {
   if (duties.length + methods.length === 0) return null
 
   const restCount = Math.max(0, duties.length - CHIPS_MAX) + Math.max(0, methods.length - CHIPS_MAX)
@@ -127,7 +127,7 @@ function Chips({ viewer, viewModel, card: { node, duties, methods } }: CardProps
             <button
               type="button"
               disabled={!viewModel.canAct}
-              onClick={() => operatorOf(viewer).prepareCall(service, target, method)}
+              onClick={() => operatorOf(pageState).prepareCall(service, target, method)}
             >
               <Icon name="play" />
               <bdi>{label(name)}</bdi>

@@ -17,9 +17,9 @@ const FEW_NODES = 12
 const CARDS_MAX = 60
 
 export function OverviewPane(props: PaneProps): VNode {
-  const { viewer, viewModel } = props
-  const { table, trends } = viewer
-  const { overview } = useOperator(viewer)
+  const { pageState, viewModel } = props
+  const { table, sparklines } = pageState
+  const { overview } = useOperator(pageState)
   const [search, setSearch] = useState('')
   const [countMax, setCountMax] = useState(CARDS_MAX)
 
@@ -34,7 +34,7 @@ export function OverviewPane(props: PaneProps): VNode {
   )
 
   const cards = found.slice(0, countMax)
-  trends.wanted = cards
+  sparklines.wanted = cards
     .flatMap((card) => card.readings.slice(0, READINGS_MAX))
     .flatMap(({ id, number }) => (number === undefined ? [] : id))
 

@@ -47,12 +47,12 @@ export function TroubleList(props: PaneProps & { readonly troubles: readonly Tro
 
 /** The heading above the list of problems, and its severity. It reports that all is well only when that is certain. */
 function verdictOf({
-  viewer,
+  pageState,
   viewModel,
   troubles: all,
 }: Parameters<typeof TroubleList>[0]): [kind: Trouble['kind'] | 'good' | 'open', heading: string] {
   const troubles = all.filter(({ kind }) => kind !== 'note')
-  if (!viewer.isConnected) return ['warn', 'No connection: this is the last known state']
+  if (!pageState.isConnected) return ['warn', 'No connection: this is the last known state']
   const [worst] = troubles
   if (worst)
     return [
@@ -60,17 +60,17 @@ function verdictOf({
       `${counted(troubles.length, 'thing')} ${troubles.length === 1 ? 'needs' : 'need'} attention`,
     ]
   const isPending = viewModel.statuses?.some(({ state }) => state === 'pending')
-  if (isPending || viewModel.answers?.isEarly || operatorOf(viewer).overview?.isEarly !== false)
+  if (isPending || viewModel.answers?.isEarly || operatorOf(pageState).overview?.isEarly !== false)
     return ['open', 'Asking the nodes…']
   return viewModel.nodes.length === 1
     ? ['open', 'No other node is here yet']
     : ['good', 'Nothing is wrong']
 }
 
-function Line({ viewer, viewModel, trouble }: PaneProps & { readonly trouble: Trouble }): VNode {
+function Line({ pageState, viewModel, trouble }: PaneProps & { readonly trouble: Trouble }): VNode {
   const { kind, who, text, node, beganAt, topic, dismissal } = trouble
   const name = <Unbroken text={label(who)} />
-  const open = (): void => (topic ? operatorOf(viewer).open(topic) : viewer.choose(node?.id))
+  const open = (): void => (topic ? operatorOf(pageState).open(topic) : pageState.choose(node?.id))
 
   return (
     <li class={`is-${kind}`}>
@@ -87,7 +87,7 @@ function Line({ viewer, viewModel, trouble }: PaneProps & { readonly trouble: Tr
         <Unbroken text={plain(text, 1_000)} />
       </p>
       {beganAt !== undefined && (
-        <small title={dayTime(beganAt + viewer.clockOffsetMs)}>
+        <small title={dayTime(beganAt + pageState.clockOffsetMs)}>
           {trouble.isPast
             ? `${age(viewModel.now - beganAt)} ago`
             : `for ${age(viewModel.now - beganAt)}`}
@@ -98,7 +98,7 @@ function Line({ viewer, viewModel, trouble }: PaneProps & { readonly trouble: Tr
           type="button"
           class="dismiss"
           aria-label={`Dismiss ${label(who)}`}
-          onClick={() => viewer.dismiss(dismissal)}
+          onClick={() => pageState.dismiss(dismissal)}
         >
           Dismiss
         </button>

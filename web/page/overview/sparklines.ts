@@ -9,7 +9,7 @@ const REFRESH_MS = 2_000
 /** The most sparklines requested, which is as many as fit into one reply. Further values get no sparkline. */
 const LINES_MAX = 256
 
-export class Trends {
+export class Sparklines {
   /** The ids of the value rows that the cards show, and that therefore need a sparkline. */
   wanted: readonly number[] = []
   #lines = new Map<number, LinePart[3]>()

@@ -1,7 +1,7 @@
 // Saves the points of a plot as a file.
 
 import type { Point } from '../../shared/values.ts'
-import type { Viewer } from '../page-state.ts'
+import type { PageState } from '../page-state.ts'
 import { type CsvLine, csvLineOf, csvOf } from './csv.ts'
 import type { Period, Plot } from './plots.ts'
 
@@ -9,15 +9,15 @@ import type { Period, Plot } from './plots.ts'
 const BLOB_MS = 60_000
 
 /** Saves the lines that are shown. @throws Error if the server has forgotten the tab. */
-export async function savePoints(viewer: Viewer, plot: Plot, period: Period): Promise<void> {
+export async function savePoints(pageState: PageState, plot: Plot, period: Period): Promise<void> {
   const lines: CsvLine[] = []
   for (const row of plot.rows) {
-    const node = viewer.table.nameOf(row)
+    const node = pageState.table.nameOf(row)
     if (!plot.shows(node)) continue
-    const points = await viewer.request<Point[]>({ points: { row: row.id, ...period } })
+    const points = await pageState.request<Point[]>({ points: { row: row.id, ...period } })
     lines.push(csvLineOf(row, node, points))
   }
-  const blob = new Blob([csvOf(lines, viewer.clockOffsetMs)], { type: 'text/csv' })
+  const blob = new Blob([csvOf(lines, pageState.clockOffsetMs)], { type: 'text/csv' })
   const href = URL.createObjectURL(blob)
   const download = `${plot.key.replace(/[^\p{L}\p{N}-]+/gu, '_').slice(-60)}.csv`
   Object.assign(document.createElement('a'), { href, download }).click()

@@ -18,16 +18,20 @@ const STATES = [
   ['off', 'on'],
 ]
 
-export function PlotCard({ viewer, viewModel, plot }: PaneProps & { readonly plot: Plot }): VNode {
-  const { table, plots } = viewer
+export function PlotCard({
+  pageState,
+  viewModel,
+  plot,
+}: PaneProps & { readonly plot: Plot }): VNode {
+  const { table, plots } = pageState
   const element = useRef<HTMLDivElement>(null)
   const [chart, setChart] = useState<Chart | 'failed'>()
   const [pointed, setPointed] = useState<number>()
 
   const select = (fromAt: number, toAt: number): void => {
-    const offsetMs = viewer.clockOffsetMs
-    plots.zoomTo({ fromAt: fromAt - offsetMs, toAt: toAt - offsetMs }, viewer.viewModel!.now)
-    viewer.change({})
+    const offsetMs = pageState.clockOffsetMs
+    plots.zoomTo({ fromAt: fromAt - offsetMs, toAt: toAt - offsetMs }, pageState.viewModel!.now)
+    pageState.change({})
   }
 
   useEffect(() => {
@@ -57,7 +61,7 @@ export function PlotCard({ viewer, viewModel, plot }: PaneProps & { readonly plo
   useEffect(() => {
     if (chart === undefined || chart === 'failed') return
     chart.draw({
-      times: times.map((at) => at + viewer.clockOffsetMs),
+      times: times.map((at) => at + pageState.clockOffsetMs),
       lines: lines.flatMap((numbers, index) =>
         shown[index] ? { colour: `line-${index % COLOURS}`, numbers } : [],
       ),
@@ -73,7 +77,12 @@ export function PlotCard({ viewer, viewModel, plot }: PaneProps & { readonly plo
 
   return (
     <section class="plot" aria-label={`Plot of ${label(key)}`}>
-      <Title viewer={viewer} viewModel={viewModel} plot={plot} pointedAt={times[pointed ?? -1]} />
+      <Title
+        pageState={pageState}
+        viewModel={viewModel}
+        plot={plot}
+        pointedAt={times[pointed ?? -1]}
+      />
       {chart === 'failed' ? (
         <p class="empty" role="alert">
           The plot could not be loaded.{' '}
@@ -89,33 +98,33 @@ export function PlotCard({ viewer, viewModel, plot }: PaneProps & { readonly plo
           aria-label="A line for each node of the legend"
         />
       )}
-      <Legend viewer={viewer} plot={plot} texts={rows.map(textOf)} />
+      <Legend pageState={pageState} plot={plot} texts={rows.map(textOf)} />
     </section>
   )
 }
 
-type PlotProps = Pick<PaneProps, 'viewer'> & { readonly plot: Plot }
+type PlotProps = Pick<PaneProps, 'pageState'> & { readonly plot: Plot }
 
 interface TitleProps extends PlotProps, Pick<PaneProps, 'viewModel'> {
   /** The time under the pointer. */
   readonly pointedAt: number | undefined
 }
 
-function Title({ viewer, viewModel, plot, pointedAt }: TitleProps): VNode {
-  const { table, plots } = viewer
+function Title({ pageState, viewModel, plot, pointedAt }: TitleProps): VNode {
+  const { table, plots } = pageState
   const { key, rows } = plot
   const [failure, setFailure] = useState('')
 
   const zoomIn = (): void => {
     // The first zoom keeps the right half, so that the latest points stay visible.
     plots.move(plots.zoom ? [0.25, -0.25] : [0.5, 0], viewModel.now)
-    viewer.change({})
+    pageState.change({})
   }
 
   const save = (): void => {
     setFailure('')
     load('lyre/plot.js')
-      .then(({ savePoints }) => savePoints(viewer, plot, plots.period(viewModel.now)))
+      .then(({ savePoints }) => savePoints(pageState, plot, plots.period(viewModel.now)))
       .catch(({ message }) => setFailure(message))
   }
 
@@ -133,11 +142,11 @@ function Title({ viewer, viewModel, plot, pointedAt }: TitleProps): VNode {
           {pointedAt === undefined
             ? counted(rows.length, 'node') +
               (plot.restCount > 0 ? ` of ${rows.length + plot.restCount}` : '')
-            : dayTime(pointedAt + viewer.clockOffsetMs)}
+            : dayTime(pointedAt + pageState.clockOffsetMs)}
         </small>
         {rows.length > SHORT_LEGEND && (
           <AllLines
-            viewer={viewer}
+            pageState={pageState}
             plot={plot}
             isWhole={rows.every((row) => plot.shows(table.nameOf(row)))}
           />
@@ -149,7 +158,7 @@ function Title({ viewer, viewModel, plot, pointedAt }: TitleProps): VNode {
           title="Close the plot"
           onClick={() => {
             plots.toggle(key)
-            viewer.change({})
+            pageState.change({})
             document.querySelector<HTMLElement>('.rows')?.focus({ preventScroll: true })
           }}
         />
@@ -163,11 +172,11 @@ function Title({ viewer, viewModel, plot, pointedAt }: TitleProps): VNode {
   )
 }
 
-function AllLines({ viewer, plot, isWhole }: PlotProps & { readonly isWhole: boolean }): VNode {
+function AllLines({ pageState, plot, isWhole }: PlotProps & { readonly isWhole: boolean }): VNode {
   const toggle = (): void => {
     plot.showsAll = !isWhole
     plot.exceptions.clear()
-    viewer.change({})
+    pageState.change({})
   }
   return (
     <button type="button" class="all" onClick={toggle}>
@@ -181,14 +190,14 @@ interface LegendProps extends PlotProps {
   readonly texts: readonly string[]
 }
 
-function Legend({ viewer, plot, texts }: LegendProps): VNode {
-  const { table } = viewer
+function Legend({ pageState, plot, texts }: LegendProps): VNode {
+  const { table } = pageState
   const { rows } = plot
   const shown = rows.map((row) => plot.shows(table.nameOf(row)))
 
   const toggle = (name: string): void => {
     if (!plot.exceptions.delete(name)) plot.exceptions.add(name)
-    viewer.change({})
+    pageState.change({})
   }
 
   return (

@@ -8,7 +8,7 @@ import {
   type ValueRow,
 } from '../../shared/values.ts'
 import { inOrder } from '../text-formatting.ts'
-import type { Table } from './table.ts'
+import type { SortedTable } from './table.ts'
 
 /** The time spans that a plot can show, in milliseconds, by label. */
 export const SPANS: ReadonlyMap<string, number> = new Map([
@@ -63,7 +63,7 @@ export class Plots {
   zoom: Period | undefined
   /** Grows whenever there is something new to draw. */
   version = 0
-  readonly #table: Table
+  readonly #table: SortedTable
   #lines = new Map<number, LinePart>()
   /** For each row, the revision that its plot line will have once the last query is answered. */
   readonly #asked = new WeakMap<ValueRow, number | undefined>()
@@ -71,7 +71,7 @@ export class Plots {
   readonly #revisions = new WeakMap<ValueRow, number | undefined>()
   #askedAt = 0
 
-  constructor(table: Table) {
+  constructor(table: SortedTable) {
     this.#table = table
   }
 

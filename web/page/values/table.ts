@@ -27,7 +27,7 @@ const OPTIONAL_FIELDS = {
   title: undefined,
 }
 
-export class Table {
+export class SortedTable {
   cursor: TableCursor = TABLE_START
   isFull = false
   column: Column = 'node'

@@ -13,8 +13,8 @@ const SPARE = 8
 type RowsProps = PaneProps & { readonly rows: readonly ValueRow[] }
 
 export function ValueRows(props: RowsProps): VNode {
-  const { viewer, rows } = props
-  const { table } = viewer
+  const { pageState, rows } = props
+  const { table } = pageState
   const scroller = useRef<HTMLElement>(null)
   const [top, setTop] = useState(0)
   const [count, setCount] = useState(0)
@@ -79,7 +79,7 @@ export function ValueRows(props: RowsProps): VNode {
                   type="button"
                   onClick={() => {
                     table.sortBy(column)
-                    viewer.change({})
+                    pageState.change({})
                   }}
                 >
                   {COLUMNS[column]}
@@ -107,18 +107,18 @@ export function ValueRows(props: RowsProps): VNode {
 }
 
 function Cells({
-  viewer,
+  pageState,
   viewModel,
   row,
   tabIndex,
 }: PaneProps & { readonly row: ValueRow; readonly tabIndex: number }): VNode {
-  const { table, plots } = viewer
+  const { table, plots } = pageState
   const node = table.nodes.get(row.node)
   const [name, key, text] = [label(table.nameOf(row), 255), label(row.key, 700), plain(row.text)]
 
   const plot = (): void => {
     plots.toggle(row.key)
-    viewer.change({})
+    pageState.change({})
   }
 
   return (
@@ -128,7 +128,7 @@ function Cells({
           type="button"
           tabIndex={tabIndex}
           title={name}
-          onClick={() => viewer.choose(row.node)}
+          onClick={() => pageState.choose(row.node)}
         >
           <Dot {...node} />
           <Clipped text={name} />{' '}
@@ -154,7 +154,7 @@ function Cells({
       <td title={text}>
         <Quantity text={row.text} format={row} />
       </td>
-      <td title={dayTime(row.setAt + viewer.clockOffsetMs)}>{age(viewModel.now - row.setAt)}</td>
+      <td title={dayTime(row.setAt + pageState.clockOffsetMs)}>{age(viewModel.now - row.setAt)}</td>
     </>
   )
 }

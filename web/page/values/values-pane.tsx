@@ -10,8 +10,8 @@ import { ValueRows } from './value-rows.tsx'
 import { ZoomBar } from './zoom-bar.tsx'
 
 export function ValuesPane(props: PaneProps): VNode {
-  const { viewer, viewModel } = props
-  const { table, plots } = viewer
+  const { pageState, viewModel } = props
+  const { table, plots } = pageState
   // Freezes the order while a row has the keyboard focus.
   const rows = table.list(
     viewModel.now,
@@ -30,7 +30,7 @@ export function ValuesPane(props: PaneProps): VNode {
           value={table.filter}
           onInput={({ currentTarget }) => {
             table.filter = currentTarget.value
-            viewer.change({})
+            pageState.change({})
           }}
         />
         <small>{(rows.length < size ? `${rows.length} of ` : '') + counted(size, 'value')}</small>
@@ -41,7 +41,7 @@ export function ValuesPane(props: PaneProps): VNode {
             onChange={({ currentTarget }) => {
               plots.spanMs = Number(currentTarget.value)
               plots.zoomTo(undefined, viewModel.now)
-              viewer.change({})
+              pageState.change({})
             }}
           >
             {[...SPANS].map(([name, spanMs]) => (

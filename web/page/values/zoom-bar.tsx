@@ -5,18 +5,18 @@ import { IconButton, type PaneProps } from '../shared-components.tsx'
 import { dayTime } from '../text-formatting.ts'
 
 /** Renders nothing unless the plots are zoomed. */
-export function ZoomBar({ viewer, viewModel }: PaneProps): VNode | null {
-  const { plots, clockOffsetMs } = viewer
+export function ZoomBar({ pageState, viewModel }: PaneProps): VNode | null {
+  const { plots, clockOffsetMs } = pageState
   if (plots.zoom === undefined || plots.all.length === 0) return null
 
   const { fromAt, toAt } = plots.zoom
   const move = (from: number, to: number) => (): void => {
     plots.move([from, to], viewModel.now)
-    viewer.change({})
+    pageState.change({})
   }
   const follow = (): void => {
     plots.zoomTo(undefined, viewModel.now)
-    viewer.change({})
+    pageState.change({})
   }
 
   return (

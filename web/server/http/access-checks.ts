@@ -3,7 +3,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { TOKEN_HEADER } from '../../shared/tab-protocol.ts'
-import { Refusal } from '../http-error.ts'
+import { HttpError } from '../http-error.ts'
 import { type Addresses, inUrl } from './addresses.ts'
 
 /** Headers that show that a request came through a proxy. */
@@ -11,22 +11,25 @@ const PROXY_HEADERS = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host'
 const PROXY_ADVICE =
   'give the server the URL of this page in aliases (--alias URL), and open the link that it then shows'
 
-/** @throws Refusal if the request is for another server. */
+/** @throws HttpError if the request is for another server. */
 export function checkHost({ headers, socket }: IncomingMessage, addresses: Addresses): void {
   const name = nameOf(headers.host?.toLowerCase() ?? '')
   if (![inUrl(socket.localAddress ?? ''), ...addresses.names].includes(name)) {
-    throw new Refusal(
+    throw new HttpError(
       403,
       `this server does not have the name ${name}: use its address, or add the name to aliases (--alias)`,
     )
   }
 }
 
-/** @throws Refusal if the request comes from another site. */
+/** @throws HttpError if the request comes from another site. */
 export function checkOrigin({ headers }: IncomingMessage, addresses: Addresses): void {
   const host = headers.host?.toLowerCase() ?? ''
   if (headers.origin !== undefined && !isOwnOrigin(headers.origin, host, addresses))
-    throw new Refusal(403, `only pages of this server may use it. Behind a proxy, ${PROXY_ADVICE}`)
+    throw new HttpError(
+      403,
+      `only pages of this server may use it. Behind a proxy, ${PROXY_ADVICE}`,
+    )
 }
 
 function isOwnOrigin(origin: string, host: string, { roots, aliasNames }: Addresses): boolean {
@@ -44,11 +47,11 @@ export function nameOf(authority: string): string {
 /**
  * A server without a token is for this machine alone, and a proxy would let everybody in. With its defaults, nginx adds no header,
  * but speaks HTTP/1.0, which no browser does.
- * @throws Refusal if the request has passed a proxy.
+ * @throws HttpError if the request has passed a proxy.
  */
 export function checkDirect({ headers, httpVersion }: IncomingMessage): void {
   if (httpVersion === '1.0' || PROXY_HEADERS.some((name) => name in headers))
-    throw new Refusal(403, `this server has no token, so it refuses proxies: ${PROXY_ADVICE}`)
+    throw new HttpError(403, `this server has no token, so it refuses proxies: ${PROXY_ADVICE}`)
 }
 
 /** The token in the headers of a request. */
@@ -58,12 +61,12 @@ export function tokenOf({ headers }: IncomingMessage): string | undefined {
 
 /**
  * A request needs some token even if the server has none, because browsers do not let other sites set a header.
- * @throws Refusal without the token.
+ * @throws HttpError without the token.
  */
 export function checkToken(given: string | undefined, token: string | undefined): void {
   const hash = (text: string): Buffer => createHash('sha256').update(text).digest()
   if (given !== undefined && timingSafeEqual(hash(given), hash(token ?? given))) return
-  throw new Refusal(
+  throw new HttpError(
     401,
     'this link is incomplete or too old: open the whole link that the server shows, or scan its code',
   )

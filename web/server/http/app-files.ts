@@ -6,7 +6,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { extname, join, resolve, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { UsageError } from '../../../src/index.ts'
-import { Refusal } from '../http-error.ts'
+import { HttpError } from '../http-error.ts'
 import { writeRangeHead } from '../range-requests.ts'
 import { toUtf8 } from './charsets.ts'
 import { headersOf, isHtml, isSource } from './page-files-and-headers.ts'
@@ -38,7 +38,7 @@ export async function findApp(path: string): Promise<string> {
  * Answers a request for a file of the user.
  * @param app a result of findApp().
  * @param path may lack `APP_PATH`, because the templates of bundlers use URLs such as `/icon.svg`.
- * @throws Refusal if there is no such file.
+ * @throws HttpError if there is no such file.
  */
 export async function serveAppFile(
   { app, frameOrigins }: { readonly app: string; readonly frameOrigins: readonly string[] },
@@ -51,7 +51,7 @@ export async function serveAppFile(
     .catch((error) => (isRoute(path, request) ? openIndex(app, path) : Promise.reject(error)))
     .catch(() => {
       // Every failure becomes the same 404, so that clients learn nothing about the file system.
-      throw new Refusal(404, isInApp ? 'there is no such page' : OUTSIDE_APP)
+      throw new HttpError(404, isInApp ? 'there is no such page' : OUTSIDE_APP)
     })
 
   if (found === 'folder') {

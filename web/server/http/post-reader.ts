@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http'
 import { GrowingBytes } from '../../../json/growing-bytes.ts'
 import { JSON_BYTES_MAX, jsonExcess, measureJson } from '../../../protocol/base/json-size.ts'
 import { POST_BYTES_MAX, type TabPost } from '../../shared/tab-protocol.ts'
-import { Refusal } from '../http-error.ts'
+import { HttpError } from '../http-error.ts'
 
 /** Above this total size of posts being read, long ones are refused with 503. */
 const UNREAD_BYTES_MAX = 67_108_864
@@ -16,7 +16,7 @@ const TAB_ID = /^\w{16,64}$/
 export class PostReader {
   #unreadBytes = 0
 
-  /** @throws Refusal, or SyntaxError if it is no JSON. */
+  /** @throws HttpError, or SyntaxError if it is no JSON. */
   async read(request: IncomingMessage, bytesMax = POST_BYTES_MAX): Promise<TabPost> {
     const body = new GrowingBytes()
     try {
@@ -24,9 +24,9 @@ export class PostReader {
       for await (const chunk of request.iterator({ destroyOnReturn: false })) {
         body.add(chunk)
         this.#unreadBytes += chunk.length
-        if (body.length > bytesMax) throw new Refusal(413, 'this post is too large')
+        if (body.length > bytesMax) throw new HttpError(413, 'this post is too large')
         if (body.length > SHORT_POST_BYTES && this.#unreadBytes > UNREAD_BYTES_MAX) {
-          throw new Refusal(503, 'too many long posts are on their way')
+          throw new HttpError(503, 'too many long posts are on their way')
         }
       }
     } finally {
@@ -40,7 +40,7 @@ export class PostReader {
 /** Parses and validates a post, except for its commands, which each get their own error reply. @throws as read() does. */
 export function parsePost(body: Uint8Array): TabPost {
   const excess = jsonExcess(measureJson(body), JSON_BYTES_MAX)
-  if (excess !== undefined) throw new Refusal(413, `this post has ${excess}`)
+  if (excess !== undefined) throw new HttpError(413, `this post has ${excess}`)
   const post: Partial<TabPost> = JSON.parse(new TextDecoder().decode(body)) ?? {}
   const {
     tab,
@@ -59,6 +59,6 @@ export function parsePost(body: Uint8Array): TabPost {
     [seen, first, attempt].every(Number.isSafeInteger) &&
     [isNew, isLast].every((flag) => typeof flag === 'boolean') &&
     Array.isArray(commands)
-  if (!isPost) throw new Refusal(400, 'this is no post of a tab')
+  if (!isPost) throw new HttpError(400, 'this is no post of a tab')
   return { tab, seen, first, commands, isNew, isLast, stream, attempt, token } as TabPost
 }

@@ -11,7 +11,7 @@ import {
   SERVER_HEADER,
   type TabPost,
 } from '../../shared/tab-protocol.ts'
-import { Refusal } from '../http-error.ts'
+import { HttpError } from '../http-error.ts'
 import type { EncodedEvent } from '../tabs/tab-send-queue.ts'
 import type { Tabs } from '../tabs/tabs.ts'
 import { checkDirect, checkHost, checkOrigin, checkToken, tokenOf } from './access-checks.ts'
@@ -66,10 +66,10 @@ export async function answer(
       response.end('this port has HTTPS: use https:// in place of http://')
     } else if (TAB_PATHS.includes(path)) await answerTab(site, path, request, response)
     else if (method === 'GET' || method === 'HEAD') await answerFile(site, path, request, response)
-    else throw new Refusal(405, 'pages can only be read')
+    else throw new HttpError(405, 'pages can only be read')
   } catch (error) {
     const { status, message } =
-      error instanceof Refusal ? error : new Refusal(400, 'this request cannot be read')
+      error instanceof HttpError ? error : new HttpError(400, 'this request cannot be read')
     if (response.headersSent) response.destroy()
     else response.writeHead(status).end(message)
   }
@@ -94,7 +94,7 @@ async function answerTab(
   if (site.token === undefined) checkDirect(request)
   if (path !== GOODBYE_PATH) checkToken(tokenOf(request), site.token)
   const method = path === EVENTS_PATH ? 'GET' : 'POST'
-  if (request.method !== method) throw new Refusal(405, `this path needs ${method}`)
+  if (request.method !== method) throw new HttpError(405, `this path needs ${method}`)
 
   // A site that forwards to us, as Next.js does, cannot shut down until its connections have ended.
   const { host, 'x-forwarded-host': siteHost = host } = request.headers
@@ -117,7 +117,7 @@ async function answerFile(
   else if (path.startsWith(`/${DOWNLOAD_PATH}`))
     await tabs.downloads.answer(path.slice(DOWNLOAD_PATH.length + 1), request, response)
   else if (app !== undefined) await serveAppFile({ app, frameOrigins }, path, request, response)
-  else throw new Refusal(404, UNKNOWN_PATH)
+  else throw new HttpError(404, UNKNOWN_PATH)
 }
 
 /**
@@ -126,7 +126,7 @@ async function answerFile(
  */
 async function readGoodbye(site: Site, request: IncomingMessage): Promise<TabPost> {
   if (request.headers['content-type'] !== 'application/json') {
-    throw new Refusal(415, 'a goodbye has the type application/json')
+    throw new HttpError(415, 'a goodbye has the type application/json')
   }
   const post = await site.posts.read(request, SHORT_POST_BYTES)
   checkToken(post.token, site.token)

@@ -101,7 +101,7 @@ export class TabMaps {
   async run(
     command: Command,
   ): Promise<MapChanges | ChangedEntry[] | MapCheck | MapRefusal | undefined> {
-    const { [command.verb]: given, after, waits, entries, timeoutMs, withKeys } = command.fields
+    const { [command.type]: given, after, waits, entries, timeoutMs, withKeys } = command.fields
     const name = given as string
     const use = this.#uses.get(name) ?? this.#open(name)
     use.count++
@@ -109,16 +109,16 @@ export class TabMaps {
 
     try {
       const log = await use.opened
-      if (command.verb === 'mapStranded') {
+      if (command.type === 'mapStranded') {
         return firstToJson(strandedOf(await fetchUnruled(this.#parent, log.map), '*'))
       }
-      if (command.verb === 'mapCheck') {
+      if (command.type === 'mapCheck') {
         if (withKeys) return await checkWrites(use.node, log.map, entries as MapEntry[])
         return await log.map.check(entries as MapEntry[], { timeoutMs: timeoutMs as number })
       }
 
       checkUnchanged(log, command)
-      if (command.verb !== 'mapChanges') return void (await changeMap(log.map, command))
+      if (command.type !== 'mapChanges') return void (await changeMap(log.map, command))
       return await log.read(after as MapCursor | undefined, waits === true)
     } catch (error) {
       if (!(error instanceof MapError || error instanceof MapTimeoutError)) throw error

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import type { NodeClock } from '../../../src/base/node-clock.ts'
 import { UsageError } from '../../../src/index.ts'
-import { Refusal } from '../http-error.ts'
+import { HttpError } from '../http-error.ts'
 import { type Part, writeRangeHead } from '../range-requests.ts'
 import type { ListedOffer } from './offered-files.ts'
 import { archiveOf, bytesOfArchive, fitsArchive } from './zip-archive.ts'
@@ -65,14 +65,14 @@ export class Downloads {
       if (endsAt <= now) this.#tickets.delete(ticket)
   }
 
-  /** Answers a GET or HEAD for a ticket. @throws Refusal, only before it has written anything. */
+  /** Answers a GET or HEAD for a ticket. @throws HttpError, only before it has written anything. */
   async answer(ticket: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const download = this.#tickets.get(ticket)
     if (download === undefined) {
-      throw new Refusal(404, 'this link is too old: begin the download again on the page')
+      throw new HttpError(404, 'this link is too old: begin the download again on the page')
     }
     if (this.#running.size >= RUNNING_MAX && 'range' in request.headers) this.#endOldest(ticket)
-    if (this.#running.size >= RUNNING_MAX) throw new Refusal(503, BUSY)
+    if (this.#running.size >= RUNNING_MAX) throw new HttpError(503, BUSY)
     const content = { ...download, headers: headersOf(download) }
     const part = writeRangeHead(request, response, content)
     response.flushHeaders()

@@ -105,15 +105,15 @@ export function createOperations(options: OperationsOptions): () => TabOperation
     const calls = new PageCalls(lyre, ownCaller)
     const changes = new ReplyDiff()
 
-    const run = ({ verb, fields }: Command): unknown => {
-      if (!canAct && !Object.hasOwn(QUERIES, verb)) {
+    const run = ({ type, fields }: Command): unknown => {
+      if (!canAct && !Object.hasOwn(QUERIES, type)) {
         throw new UsageError(
           'this page only shows, because its server has readOnly (--read-only), or peersMax (--peers-max) is 0',
         )
       }
 
-      const { [verb]: value, search, file, timeZone, expires } = fields
-      switch (verb) {
+      const { [type]: value, search, file, timeZone, expires } = fields
+      switch (type) {
         case 'overview':
           return changes.of(overviews.get())
         case 'offerFiles':
@@ -132,7 +132,7 @@ export function createOperations(options: OperationsOptions): () => TabOperation
         case 'mapSet':
         case 'mapDelete':
         case 'mapSynced':
-          return maps.run({ verb, fields })
+          return maps.run({ type, fields })
         case 'invoke':
           return calls.invoke(value as Invocation)
         case 'nextOf':

@@ -88,11 +88,11 @@ export class TabNode {
 
   /** Commands take effect in their order. For backpressure, the reply to a send waits until congested queues drain. */
   run(command: Command): unknown {
-    if (this.#isReadOnly && !READING.includes(command.verb)) throw new UsageError(READ_ONLY)
+    if (this.#isReadOnly && !READING.includes(command.type)) throw new UsageError(READ_ONLY)
     if (this.#calls.run(command.fields)) return undefined
-    if (command.verb === 'stop') throw new UsageError('a tab leaves with its last post')
-    if (command.verb === 'catchUp') return this.#catchUp()
-    if (command.verb === 'waitForPeers') return this.#waitForPeers(command)
+    if (command.type === 'stop') throw new UsageError('a tab leaves with its last post')
+    if (command.type === 'catchUp') return this.#catchUp()
+    if (command.type === 'waitForPeers') return this.#waitForPeers(command)
     const reply = runCommand(this.#lyre, command, this.#leaving.signal)
     const {
       group,

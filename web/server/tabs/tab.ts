@@ -120,7 +120,7 @@ export class Tab {
     if (query !== undefined)
       return this.#viewModelChanges.of(this.#services.viewModel(query as ViewQuery))
     if (readLog !== undefined) return this.#services.readLog(readLog as LogQuery)
-    if (Object.hasOwn(OPERATION_COMMANDS, command.verb)) {
+    if (Object.hasOwn(OPERATION_COMMANDS, command.type)) {
       if (this.#operations === undefined) throw new UsageError('a simulation cannot be operated')
       return this.#operations.run(command)
     }

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto'
 import type { NodeClock } from '../../../src/base/node-clock.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { BEAT_MS, type TabPost } from '../../shared/tab-protocol.ts'
-import { Refusal } from '../http-error.ts'
+import { HttpError } from '../http-error.ts'
 import { LiveLog } from '../log/live-log.ts'
 import { TabMaps } from '../maps/tab-maps.ts'
 import { NodeDescriptions } from '../node-descriptions.ts'
@@ -128,12 +128,12 @@ export class Tabs {
     return () => this.#streams.delete(stream)
   }
 
-  /** @returns how many commands of the tab have run. @throws Refusal */
+  /** @returns how many commands of the tab have run. @throws HttpError */
   handlePost(post: TabPost): number {
     let tab = this.#tabs.get(post.tab)
     if (tab === undefined) {
-      if (!post.isNew) throw new Refusal(410, 'this tab was away for too long')
-      if (this.#tabs.size >= TABS_MAX) throw new Refusal(503, 'too many tabs are open')
+      if (!post.isNew) throw new HttpError(410, 'this tab was away for too long')
+      if (this.#tabs.size >= TABS_MAX) throw new HttpError(503, 'too many tabs are open')
       tab = new Tab(post.tab, this.#services)
       this.#tabs.set(post.tab, tab)
     }

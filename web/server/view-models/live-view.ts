@@ -33,7 +33,7 @@ import { SyncMonitor } from '../sync-monitor.ts'
 import { CardControls } from './card-controls.ts'
 import { Elections } from './elections.ts'
 import { deviceDetails, MissingDevices } from './missing-devices.ts'
-import { Absences } from './missing-node-filter.ts'
+import { MissingNodeFilter } from './missing-node-filter.ts'
 import { groupsShown, NodeTable } from './node-table.ts'
 import { Gaps } from './plot-gaps.ts'
 import { Statuses } from './statuses.ts'
@@ -94,7 +94,7 @@ export class LiveView {
   readonly #elections: Elections
   readonly #statuses: Statuses
   readonly #controls: CardControls
-  readonly #absences = new Absences()
+  readonly #missingNodeFilter = new MissingNodeFilter()
   readonly #updates = new UpdateLog((update) => this.#add(update))
   readonly #withdrawSubscription: () => void
   readonly #unwatchServers: () => void
@@ -151,7 +151,7 @@ export class LiveView {
     this.#missingDevices.dismiss(id)
     const byName = { subjects: [id.slice(0, NAME_LENGTH_MAX)], enteredAt: Number.NEGATIVE_INFINITY }
     for (const absence of [...this.#nodeTable.dismiss(id), byName])
-      this.#absences.dismiss(absence, this.#lyre.clock.uptime())
+      this.#missingNodeFilter.dismiss(absence, this.#lyre.clock.uptime())
   }
 
   points(query: PointsQuery): Point[] {
@@ -183,7 +183,7 @@ export class LiveView {
       }),
       ...(query.lines && { lines: this.#table.lines(query.lines, now) }),
       statuses,
-      crashes: this.#absences.select(crashes, this.#nodeTable.absences()),
+      crashes: this.#missingNodeFilter.select(crashes, this.#nodeTable.absences()),
       failedUpdates: this.#updates.failures(),
       missingDevices: answers.isEarly ? [] : this.#missingDevices.missing(),
       answers,

@@ -25,7 +25,7 @@ interface Span {
 }
 
 /** Remembers dismissed absences, and filters the reports of missing nodes. Times are on `clock.uptime()`. */
-export class Absences {
+export class MissingNodeFilter {
   /** For each node name, time spans: an absence that began within one of them is dismissed. */
   readonly #dismissed = new RecentMap<string, readonly Span[]>(DISMISSED_MAX)
 

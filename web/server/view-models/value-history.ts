@@ -18,7 +18,7 @@ export interface Series {
 }
 
 /** Stores the points of all series within one shared budget, and thins them when it is exceeded. */
-export class History {
+export class ValueHistory {
   readonly #pointsMax: number
   /** All series, in the round-robin order in which they are thinned. */
   readonly #all = new Set<Series>()

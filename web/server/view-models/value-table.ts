@@ -17,7 +17,7 @@ import {
 import { controlOfHint, type DeclaredControl } from './control-reading.ts'
 import { type Latest, losesHint, takesHint } from './unit-hints.ts'
 import { ValueFields } from './value-fields.ts'
-import { fillUnit, History, pointsIn, type Series, sample } from './value-history.ts'
+import { fillUnit, pointsIn, type Series, sample, ValueHistory } from './value-history.ts'
 import { formatOf, type Reading, readingsOf } from './value-readings.ts'
 
 const ROWS_MAX = 20_000
@@ -84,7 +84,7 @@ export interface ValueUpdate {
 /** A row for each value of each node, until forget(). */
 export class ValueTable {
   readonly #evict: () => void
-  readonly #history = new History()
+  readonly #history = new ValueHistory()
   readonly #owners = new Map<string, Owner>()
   /** In the order of their ids. */
   readonly #rows = new Map<number, Entry>()

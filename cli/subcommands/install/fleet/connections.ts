@@ -3,7 +3,7 @@
 import { connect, LoginError, type SshOptions, type Target } from '../ssh.ts'
 import type { Passwords } from '../sudo-passwords.ts'
 
-export class Connections {
+export class SshConnections {
   readonly #options: Omit<SshOptions, 'askPassword'>
   readonly #passwords: Passwords
   readonly #opened: Promise<Target>[] = []

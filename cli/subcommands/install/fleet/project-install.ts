@@ -15,7 +15,7 @@ import { createInstaller } from '../machine/installer.ts'
 import { compare, remove } from '../machine-setup.ts'
 import { Passwords } from '../sudo-passwords.ts'
 import { commandFor, findMachines } from './comparison.ts'
-import { Connections } from './connections.ts'
+import { SshConnections } from './connections.ts'
 import { findStoredMaps, withMapsHeld } from './moved-maps.ts'
 import { findMoves, findWaiting, type Move, reviewMove, unseenMoveWarnings } from './moves.ts'
 import { InstallReport } from './report.ts'
@@ -39,7 +39,7 @@ export async function installProject(
     const { signal } = hooks
     const pack = packLyre(packageOf(io.file))
     const options = { app: project.name, pack, signal, variables: io.variables }
-    const connections = new Connections(options, new Passwords(io))
+    const connections = new SshConnections(options, new Passwords(io))
     const run: FleetRun = {
       project,
       flags: flags.local ? flags : { ...flags, key: flags.key ?? keyFileOf(flags, io) },

@@ -109,7 +109,7 @@ export class StartTrial {
     this.#runs ??= await this.#findRuns()
     for (const run of this.#runs) {
       for (let waitedMs = 0; ; waitedMs += ROUND_MS) {
-        const seen = await this.#judge(run, this.#exceeds(run, waitedMs, IDLE_MS))
+        const seen = await this.#checkHealth(run, this.#exceeds(run, waitedMs, IDLE_MS))
         const isOverdue = !this.#options.isExempt && blockedNodesOf(seen, OVERDUE_MS).length > 0
         const lacksNode = seen.nodes.length === 0 && this.#loadMsOf(run) !== undefined
         if (!isOverdue && !lacksNode) break
@@ -129,14 +129,14 @@ export class StartTrial {
 
     const isLate =
       this.#exceeds(run, program.idleMs, IDLE_MS) || this.#exceeds(run, waitedMs, LOADING_MS)
-    const { nodes } = await this.#judge(run, isLate)
+    const { nodes } = await this.#checkHealth(run, isLate)
     if (nodes.some(({ at, startedAt }) => at - startedAt >= STEADY_MS)) return true
     if (this.#loadMsOf(run) !== undefined) return nodes.length > 0 && waitedMs >= LOADING_MS
     return program.idleMs >= STEADY_MS || waitedMs >= LOADING_MS
   }
 
   /** @param needsNode whether the time for loading is over. @throws ProgramError */
-  async #judge(run: ProgramRun, needsNode: boolean): Promise<Observation> {
+  async #checkHealth(run: ProgramRun, needsNode: boolean): Promise<Observation> {
     const { app, settings, isExempt } = this.#options
     const seen = run.observe()
     if (seen === undefined) throw new ProgramError(run, 'does not keep running')

@@ -251,9 +251,9 @@ export class Installer {
   }
 
   /** Starts, stops or removes one copy of a program that moves. Its state stays. */
-  async control(verb: 'start' | 'stop' | 'remove', name: string): Promise<void> {
-    if (verb === 'remove') return await this.#removeProgram(name)
-    await this.#machine.run('systemctl', verb, unitOf(this.#app, this.#program(name)))
+  async control(action: 'start' | 'stop' | 'remove', name: string): Promise<void> {
+    if (action === 'remove') return await this.#removeProgram(name)
+    await this.#machine.run('systemctl', action, unitOf(this.#app, this.#program(name)))
   }
 
   /** The files in which a program stores its maps. */

@@ -105,7 +105,7 @@ class ProgramMonitor {
     const run = await this.#follow(now)
     const seen = run.observe()
     this.memoryBytes = seen?.memoryBytes ?? 0
-    const reports = seen === undefined ? [] : await this.#judge(run, seen, isLargest)
+    const reports = seen === undefined ? [] : await this.#checkHealth(run, seen, isLargest)
     if (!isOnTrial && (run.isStopped || run.hasCrashed)) reports.push(...this.#reportMissing())
     const events = [this.#crash, this.#restart]
     return [...reports, ...events.flatMap((one) => (one && now < one.endsAt ? [one.report] : []))]
@@ -154,7 +154,7 @@ class ProgramMonitor {
     return ms <= LOOP_MS ? ms : 0
   }
 
-  async #judge(run: ProgramRun, seen: Observation, isLargest: boolean): Promise<Report[]> {
+  async #checkHealth(run: ProgramRun, seen: Observation, isLargest: boolean): Promise<Report[]> {
     const { memoryBytesMax, restartBlockedMs } = this.#installed.settings
     const nodeDueAt = seen.startedAt + allowFor(LOADING_MS, await this.#expectedLoadMs(seen))
 

@@ -4,7 +4,7 @@
 import type { SourceMap, SourceMapping } from 'node:module'
 import { join } from 'node:path'
 import { snapshotArguments } from '../../actions/descriptions.ts'
-import { currentRealm } from '../../execution-context.ts'
+import { currentExecutionContext } from '../../execution-context.ts'
 import type { Built } from './build.ts'
 import { LOADER } from './module-names.ts'
 import type { BundleRequest } from './plugin.ts'
@@ -93,8 +93,8 @@ export function createNoteCall(mockLines: readonly number[]): NoteCall {
   const ofMocks = new Set(mockLines)
 
   return function noteCall(line, args) {
-    const realm = currentRealm()
-    if (realm?.isOver !== false) return
+    const executionContext = currentExecutionContext()
+    if (executionContext?.isOver !== false) return
 
     const prepare = ([own, ...callers]: readonly NodeJS.CallSite[]): (() => string) | undefined => {
       const caller = callers.find((frame) => frame.getFileName() === own?.getFileName())
@@ -103,11 +103,11 @@ export function createNoteCall(mockLines: readonly number[]): NoteCall {
       const distance = Number(caller.getLineNumber()) - Number(own.getLineNumber())
       if (ofMocks.has(line + distance)) return undefined
 
-      const describe = args ? snapshotArguments(args, realm.variables) : () => '...'
+      const describe = args ? snapshotArguments(args, executionContext.variables) : () => '...'
       return () => `${nameOf(own)}(${describe()})`
     }
     const call = { method: noteCall, id: String(line), first: args?.[0], skipped: 1, prepare }
-    realm.handlers.act(realm, { kind: 'call', ...call })
+    executionContext.handlers.act(executionContext, { kind: 'call', ...call })
   }
 }
 

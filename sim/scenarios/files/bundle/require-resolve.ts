@@ -2,19 +2,23 @@
 
 import { createRequire } from 'node:module'
 import { join, posix } from 'node:path'
-import { currentRealm, outside, type Realm } from '../../execution-context.ts'
+import { currentExecutionContext, type ExecutionContext, outside } from '../../execution-context.ts'
 import type { Project } from '../project-paths.ts'
 
-const projects = new WeakMap<Realm, Project>()
+const projects = new WeakMap<ExecutionContext, Project>()
 
 /** Sets the project in which require.resolve() searches for the current process. */
 export function resolveIn(project: Project): void {
-  projects.set(currentRealm() as Realm, project)
+  projects.set(currentExecutionContext() as ExecutionContext, project)
 }
 
 /** The path that a process sees for a module. @param folder as the process sees it. @returns undefined if there is no such module. */
-export function findModule(realm: Realm, name: string, folder: string): string | undefined {
-  const project = projects.get(realm) as Project
+export function findModule(
+  executionContext: ExecutionContext,
+  name: string,
+  folder: string,
+): string | undefined {
+  const project = projects.get(executionContext) as Project
   const realOf = (path: string) => project.realPathOf(path) ?? join(project.folder, path)
   return outside(() => {
     const { resolve } = createRequire(join(realOf(folder), 'index.js'))

@@ -115,7 +115,8 @@ function withCallback(
     const callback = given[at] as ((...results: unknown[]) => void) | undefined
     const [first, ...rest] = at < 0 ? given : given.slice(0, at)
     const args = name === 'read' ? readArguments(rest) : rest
-    const answer = (...results: unknown[]) => machine.realm.enter(() => callback?.(...results))
+    const answer = (...results: unknown[]) =>
+      machine.executionContext.enter(() => callback?.(...results))
     const more = WITH_BUFFER.includes(name) ? [args[0]] : []
     const work = start(first, ...args)
     if (CHANGES.test(name)) void noteWork(work, call, () => describe(name, first))
@@ -137,7 +138,7 @@ function existenceOf(machine: Machine, { accessSync, promises }: NodeFs): object
       () => false,
     )
   const exists = (path: string, callback: (exists: boolean) => void) =>
-    void check(path).then((answer) => machine.realm.enter(() => callback(answer)))
+    void check(path).then((answer) => machine.executionContext.enter(() => callback(answer)))
   return {
     exists: Object.assign(exists, { [promisify.custom]: check }),
     existsSync(path: string) {

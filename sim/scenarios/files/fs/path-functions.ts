@@ -49,7 +49,8 @@ export function nameFunctions(machine: Machine) {
     realpath: (path: unknown) => call('realpath', pathOf(path)),
     chmod: (path: unknown, mode: unknown) => call('chmod', pathOf(path), modeOf(mode, 0)),
     *mkdtemp(prefix: unknown): Steps<string> {
-      const path = pathOf(prefix) + Buffer.from(machine.realm.random.bytes(3)).toString('hex')
+      const path =
+        pathOf(prefix) + Buffer.from(machine.executionContext.random.bytes(3)).toString('hex')
       yield* call('mkdir', path, 0o700)
       return path
     },

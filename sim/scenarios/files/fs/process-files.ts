@@ -37,7 +37,7 @@ export class ProcessFiles {
         }
       },
       request: async (name, ...args): Promise<never> => {
-        if (!machine.realm.isOver) check(name, args)
+        if (!machine.executionContext.isOver) check(name, args)
         this.#pendingCount++
         try {
           return (await raw.request(name, ...args)) as never

@@ -13,7 +13,7 @@ import { type Log, type LogContext, type LogState, reportHole } from './log.ts'
 import type { Journal } from './types.ts'
 
 /** Saves the last entry number (the tip) of each log. It only helps to report losses, so a failure to save it is no error. */
-export class Tips {
+export class LogEndJournal {
   readonly #journal: Journal
   readonly #context: LogContext
   #saved: Uint8Array = encodeTips({ own: [], copies: [] })

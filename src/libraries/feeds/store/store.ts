@@ -17,12 +17,12 @@ import { createMemoryFiles } from './file-interface.ts'
 import { FileJournal } from './journal.ts'
 import { Limits } from './limits.ts'
 import type { Log } from './log.ts'
-import { Tips } from './log-end-journal.ts'
+import { LogEndJournal } from './log-end-journal.ts'
 import { LogSet, type LogSetContext } from './log-set.ts'
 import { recoverLogs } from './recovery.ts'
 import { findEpochRange, readBatches } from './segment-reader.ts'
 import type { Excerpt, GivenLimits, LogSummary, Store, StoreOptions } from './types.ts'
-import { Intake } from './write-batcher.ts'
+import { WriteBatcher } from './write-batcher.ts'
 
 /** A sync that failed is tried again after this time, or after `syncMs` if that is longer. */
 const RETRY_MS = 5_000
@@ -49,13 +49,13 @@ class FileStore implements Store {
   readonly #reads = new SerialQueue()
   readonly #journals = new Map<string, FileJournal>()
   readonly #limits: Limits
-  readonly #tips: Tips
+  readonly #logEnds: LogEndJournal
   #logSet!: LogSet
-  #intake!: Intake
+  #writeBatcher!: WriteBatcher
   #timeOffset = 0
   #clockSavedAt = 0
   #isStepDue = false
-  /** The newest own segment that is recorded in `Tips`. */
+  /** The newest own segment that is recorded in `LogEndJournal`. */
   #tipSegment: unknown
   readonly #syncTimer: ResettableTimer
   readonly #expiryTimer: ResettableTimer
@@ -80,7 +80,7 @@ class FileStore implements Store {
     const files = options.memory
       ? createMemoryFiles()
       : new DiskFiles(lyre, name, () => this.#limits.handleLoss())
-    // Limits and Tips handle damage to these journals themselves, and a failure to save them must not fail a sync.
+    // Limits and LogEndJournal handle damage to these journals themselves, and a failure to save them must not fail a sync.
     const quiet = { files, checkOpen() {}, syncLater() {}, onProblem() {} }
     this.#limits = new Limits(new FileJournal('settings', quiet))
 
@@ -94,9 +94,9 @@ class FileStore implements Store {
       now: () => this.#now(),
       drawName: () => bytesToName(lyre.randomBytes(NAME_BYTES)),
       // Do not call onChange() while opening, because the caller of openStore() does not have the store yet.
-      onChange: () => this.#intake !== undefined && options.onChange(),
+      onChange: () => this.#writeBatcher !== undefined && options.onChange(),
     }
-    this.#tips = new Tips(new FileJournal('tips', quiet), this.#context)
+    this.#logEnds = new LogEndJournal(new FileJournal('tips', quiet), this.#context)
   }
 
   get bytesMax(): number {
@@ -119,7 +119,7 @@ class FileStore implements Store {
     if (saved !== undefined) stamps.push(readStamp(new Reader(saved, 'storage.md 6.1')))
     this.#timeOffset = timeOffsetOf(stamps, this.#now())
     this.#clockSavedAt = this.#now().time
-    this.#logSet = new LogSet(context, await this.#tips.check(states, this.#name))
+    this.#logSet = new LogSet(context, await this.#logEnds.check(states, this.#name))
     this.#tipSegment = this.#logSet.own?.segments.at(-1)
     const charge = this.#logSet.logs.reduce((sum, log) => sum + log.charge, 0)
     if (!(await this.#limits.load(given, charge, this.#name))) {
@@ -133,7 +133,7 @@ class FileStore implements Store {
     }
     await this.#expire()
     const [writer, wall] = [this.#writer, () => this.#clock.wall()]
-    this.#intake = new Intake(this.#logSet, { ...context, writer, wall })
+    this.#writeBatcher = new WriteBatcher(this.#logSet, { ...context, writer, wall })
   }
 
   logs(): readonly LogSummary[] {
@@ -149,13 +149,13 @@ class FileStore implements Store {
       )
     }
     this.#stepSoon()
-    return await this.#intake.append(entry)
+    return await this.#writeBatcher.append(entry)
   }
 
   async keep(origin: string, writer: string, batch: Batch): Promise<void> {
     this.#checkOpen()
     this.#stepSoon()
-    await this.#intake.keep(origin, writer, batch)
+    await this.#writeBatcher.keep(origin, writer, batch)
   }
 
   async read(logId: string, from: number, bytesMax: number): Promise<Excerpt> {
@@ -201,10 +201,10 @@ class FileStore implements Store {
       await this.#sync()
       const { own, logs } = this.#logSet
       const copies = logs.filter(({ isOwn }) => !isOwn)
-      await this.#tips.save(own, copies)
+      await this.#logEnds.save(own, copies)
       if (this.#limits.isChanged) await this.#saveLimits()
     } finally {
-      await this.#tips.idle()
+      await this.#logEnds.idle()
       await this.#reads.idle()
       await this.#context.files.close()
     }
@@ -239,15 +239,15 @@ class FileStore implements Store {
   }
 
   async #step(): Promise<void> {
-    await this.#intake.step()
+    await this.#writeBatcher.step()
     const { own } = this.#logSet
     if (own?.segments.at(-1) !== this.#tipSegment && own?.unsyncedBytes === 0) {
       this.#tipSegment = own.segments.at(-1)
-      void this.#tips.save(own)
+      void this.#logEnds.save(own)
     }
     if (this.#limits.isChanged) await this.#saveLimits()
     this.#isStepDue = false
-    if (!this.#intake.isEmpty) this.#stepSoon()
+    if (!this.#writeBatcher.isEmpty) this.#stepSoon()
     if (this.#logSet.logs.some(({ unsyncedBytes }) => unsyncedBytes > 0)) this.#syncLater()
   }
 
@@ -258,7 +258,7 @@ class FileStore implements Store {
   /** Flushes all journals and logs, even if some fail, and then rejects with the first error. */
   #sync(): Promise<void> {
     return this.#changes.take(async () => {
-      while (!this.#intake.isEmpty) await this.#intake.step()
+      while (!this.#writeBatcher.isEmpty) await this.#writeBatcher.step()
       this.#syncTimer.clear()
       const errors: unknown[] = []
       // Journals come first, so that their file timestamps reach the disk together with the sizes of the segments.

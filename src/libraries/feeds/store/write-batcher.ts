@@ -25,8 +25,8 @@ interface Copy extends Waiter<void> {
   readonly batch: Batch
 }
 
-/** What an intake needs from its store. */
-export interface IntakeContext
+/** What a write batcher needs from its store. */
+export interface WriteBatcherContext
   extends Pick<LogSetContext, 'segmentBytes' | 'drawName' | 'origins'> {
   /** The name of this node, which a list of devices can change. */
   readonly writer: () => string
@@ -34,9 +34,9 @@ export interface IntakeContext
 }
 
 /** The entries and copies that a store has not written yet. */
-export class Intake {
+export class WriteBatcher {
   readonly #logSet: LogSet
-  readonly #context: IntakeContext
+  readonly #context: WriteBatcherContext
   readonly #entries: Entry[] = []
   /** The promise callbacks of the pending append() calls, in the same order as `#entries`. */
   readonly #appenders: Waiter<Id>[] = []
@@ -45,7 +45,7 @@ export class Intake {
   /** The epoch that new entries join. Undefined before the first append and after a failed one, so that a new epoch starts. */
   #epoch: Pick<Batch, 'epoch' | 'epochFirst' | 'parent'> | undefined
 
-  constructor(logSet: LogSet, context: IntakeContext) {
+  constructor(logSet: LogSet, context: WriteBatcherContext) {
     this.#logSet = logSet
     this.#context = context
   }

@@ -27,7 +27,7 @@ interface Device {
 }
 
 /** The devices of one session. */
-export class Devices {
+export class MqttDevices {
   readonly #session: Session
   readonly #proxies: Proxies
   /** The present devices, keyed by the name in their topics. */

@@ -4,9 +4,9 @@
 import { decodeShout } from '../../../../protocol/mqtt/payloads.ts'
 import { topicOf } from '../../../../protocol/mqtt/topics.ts'
 import type { Part, Session } from '../session.ts'
-import { BROKER_NAME, Devices } from './devices.ts'
+import { BROKER_NAME, MqttDevices } from './devices.ts'
 import { LinkedSite } from './linked-site.ts'
-import { Neighbours } from './local-duplicates.ts'
+import { LocalDuplicates } from './local-duplicates.ts'
 import { Proxies } from './proxies.ts'
 import { RemoteCalls } from './remote-calls.ts'
 
@@ -15,9 +15,13 @@ export const startInbound: Part = (session) => {
   const { groups, devices, sites } = session.settings
   const proxies = new Proxies(session)
   for (const group of groups) relayShouts(session, proxies, group)
-  if (devices.length > 0) new Devices(session, proxies).start()
+  if (devices.length > 0) new MqttDevices(session, proxies).start()
   if (sites.length === 0) return
-  const shared = { proxies, calls: new RemoteCalls(session), neighbours: new Neighbours(session) }
+  const shared = {
+    proxies,
+    calls: new RemoteCalls(session),
+    localDuplicates: new LocalDuplicates(session),
+  }
   for (const site of sites) new LinkedSite(session, site, shared).start()
 }
 

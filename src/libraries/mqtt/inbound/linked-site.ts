@@ -8,7 +8,7 @@ import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import type { Message, Session } from '../session.ts'
 import { SiteCheck } from './digest-check.ts'
 import { LinkStatus } from './link-status.ts'
-import { hasName, type Neighbours } from './local-duplicates.ts'
+import { hasName, type LocalDuplicates } from './local-duplicates.ts'
 import type { Proxies } from './proxies.ts'
 import type { RemoteCalls } from './remote-calls.ts'
 import { RemoteNode } from './remote-node.ts'
@@ -18,7 +18,7 @@ import { HeldShouts, type Shout } from './shout-buffer.ts'
 export interface SharedBySites {
   readonly proxies: Proxies
   readonly calls: RemoteCalls
-  readonly neighbours: Neighbours
+  readonly localDuplicates: LocalDuplicates
 }
 
 /** The most by which this bridge may lag behind another bridge on the same network in seeing a node enter or exit. */
@@ -68,7 +68,7 @@ export class LinkedSite {
       session.subscribe(filter, { retained: false }, (message) => this.#readShout(message))
     }
     this.#shared.proxies.onCapacity(() => this.#reviewAbsent())
-    this.#shared.neighbours.onChange((peer) => this.#handlePeer(peer))
+    this.#shared.localDuplicates.onChange((peer) => this.#handlePeer(peer))
   }
 
   #reviewAll(): void {
@@ -98,11 +98,11 @@ export class LinkedSite {
   }
 
   #pass(node: string, shout: Shout): void {
-    const { proxies, neighbours } = this.#shared
+    const { proxies, localDuplicates } = this.#shared
     const name = this.#nameOf(node)
     const uuid = this.#present.get(node)?.origin.uuid
     if (this.#doubtful.has(node)) this.#undecided.add(name, shout)
-    else if (uuid === undefined || neighbours.speaksFor(name, uuid, shout.group)) {
+    else if (uuid === undefined || localDuplicates.speaksFor(name, uuid, shout.group)) {
       proxies.shout(name, shout)
     }
   }
@@ -131,9 +131,9 @@ export class LinkedSite {
 
   /** Notes whether a node is local. */
   #classify(node: string): void {
-    const { neighbours } = this.#shared
+    const { localDuplicates } = this.#shared
     const uuid = this.#roster.infoOf(node)?.uuid
-    if (uuid && (neighbours.isLocal(uuid) || neighbours.isProxied(this.#nameOf(node)))) {
+    if (uuid && (localDuplicates.isLocal(uuid) || localDuplicates.isProxied(this.#nameOf(node)))) {
       this.#local.add(node)
     } else this.#local.delete(node)
   }
@@ -170,7 +170,7 @@ export class LinkedSite {
 
   #handleUnwanted(node: string): void {
     const uuid = this.#roster.infoOf(node)?.uuid
-    const wasHeard = this.#local.has(node) || (uuid && this.#shared.neighbours.wasLocal(uuid))
+    const wasHeard = this.#local.has(node) || (uuid && this.#shared.localDuplicates.wasLocal(uuid))
     if (wasHeard) this.#undecided.take(this.#nameOf(node))
     else this.#dropUndecided(this.#nameOf(node))
   }
@@ -202,7 +202,7 @@ export class LinkedSite {
   #remove(remote: RemoteNode): void {
     const { node, uuid } = remote.origin
     this.#present.delete(node)
-    this.#shared.neighbours.handleGone(this.#nameOf(node), uuid)
+    this.#shared.localDuplicates.handleGone(this.#nameOf(node), uuid)
     remote.leave()
   }
 

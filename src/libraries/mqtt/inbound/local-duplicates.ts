@@ -28,7 +28,7 @@ export function sitesShowing(lyre: Lyre, name: string): string[] {
 }
 
 /** The local network, and the other linked sites, as one linked site sees them. */
-export class Neighbours {
+export class LocalDuplicates {
   readonly #session: Session
   readonly #listeners: ((peer: Peer) => void)[] = []
   /** The peers that have most recently entered or exited. */

@@ -9,7 +9,7 @@ import { PROBATION_MS, ROLLBACK_PREFIX } from '../../../../protocol/files/releas
 import type { FileStore } from '../../files/file-store.ts'
 import { filesOf } from '../../files/hub.ts'
 import { usualSeries } from '../../files/series-id.ts'
-import { Sources } from '../../files/source-reader.ts'
+import { SourceReader } from '../../files/source-reader.ts'
 import { emitOfferWarning } from '../../files/warnings.ts'
 import { awaitAnswers, type Lyre, pause, Scope, TimeoutError, UsageError } from '../../kit.ts'
 import { dataOf } from './data-paths.ts'
@@ -46,7 +46,7 @@ export async function runDeploy(
 
   return await scope.run(async () => {
     const { signal } = scope
-    const sources = new Sources(store)
+    const sourceReader = new SourceReader(store)
     await scope.started('deploy() needs a node that runs')
     await awaitAnswers(lyre, group, signal)
     signal.throwIfAborted()
@@ -55,7 +55,7 @@ export async function runDeploy(
     if (lyre.peersInGroup(group).length === 0) {
       // Read the folder before the long wait, in which the user may change it.
       if (folder !== undefined)
-        early = await takeSnapshot(store, sources, { ...order, folder, signal })
+        early = await takeSnapshot(store, sourceReader, { ...order, folder, signal })
       await awaitMembers(scope, order)
     }
 
@@ -69,7 +69,7 @@ export async function runDeploy(
     const snapshot =
       folder === undefined
         ? undefined
-        : await snapshotForFleet(store, sources, scope, { ...order, folder, name, early })
+        : await snapshotForFleet(store, sourceReader, scope, { ...order, folder, name, early })
     const history = new DeployHistory(hub, group, name, order.expect)
     history.refuseRival()
     const warn = (text: string): void => emitOfferWarning(scope, text)

@@ -4,7 +4,7 @@
 import { asksForPackages } from '../../../../protocol/files/machine-status.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { filesOf } from '../../files/hub.ts'
-import type { Sources } from '../../files/source-reader.ts'
+import type { SourceReader } from '../../files/source-reader.ts'
 import { emitOfferWarning } from '../../files/warnings.ts'
 import { knownValues, type Scope } from '../../kit.ts'
 import { DeployHistory } from './deploy-history.ts'
@@ -27,7 +27,7 @@ interface Order extends DeployOptions {
 /** Takes the snapshot for the machines that are here, and emits its warnings. @throws UsageError */
 export async function snapshotForFleet(
   store: FileStore,
-  sources: Sources,
+  sourceReader: SourceReader,
   scope: Scope,
   order: Order,
 ): Promise<FolderSnapshot> {
@@ -53,7 +53,7 @@ export async function snapshotForFleet(
   const early = packages || machinePaths.length > 0 ? undefined : order.early
   const snapshot =
     early ??
-    (await takeSnapshot(store, sources, {
+    (await takeSnapshot(store, sourceReader, {
       ...order,
       exclude,
       packages,

@@ -6,7 +6,7 @@ import type { VersionFacts } from '../../../../protocol/updates/facts.ts'
 import { listOf } from '../../files/display-names.ts'
 import { relativeTo } from '../../files/exclude-patterns.ts'
 import type { FileStore } from '../../files/file-store.ts'
-import type { Snapshot, Sources } from '../../files/source-reader.ts'
+import type { Snapshot, SourceReader } from '../../files/source-reader.ts'
 import { type Listing, SourceTree } from '../../files/source-tree.ts'
 import { UsageError } from '../../kit.ts'
 import { ignoredFiles } from './ignored-files.ts'
@@ -33,12 +33,12 @@ export interface FolderSnapshot extends Pick<Snapshot, 'manifest' | 'version' | 
 
 /**
  * Reads and hashes a folder.
- * @param sources caches hashes, so that a file from an earlier snapshot is not hashed again.
+ * @param sourceReader caches hashes, so that a file from an earlier snapshot is not hashed again.
  * @throws UsageError if the folder changes meanwhile, or has entries that cannot be sent; the signal's reason.
  */
 export async function takeSnapshot(
   store: FileStore,
-  sources: Sources,
+  sourceReader: SourceReader,
   options: DeployOptions & { readonly folder: string },
 ): Promise<FolderSnapshot> {
   const { folder, signal, packages, exclude = [] } = options
@@ -63,7 +63,7 @@ export async function takeSnapshot(
   const stated = { ignored: await ignoredFiles(store, folder, own), ...options.facts }
   const facts = keepsModes ? stated : withPrivate(store, own, stated)
   const runnable = keepsModes ? listing : await withRunnableScripts(store, listing)
-  const reading = await sources.read(withFacts(runnable, name, facts), options)
+  const reading = await sourceReader.read(withFacts(runnable, name, facts), options)
 
   const refuseChange = (changed: string | undefined): void => {
     if (changed === undefined) return
@@ -72,7 +72,7 @@ export async function takeSnapshot(
     )
   }
   refuseChange(reading.changed[0]?.name)
-  const snapshot = sources.describe(reading)
+  const snapshot = sourceReader.describe(reading)
   refuseIncomplete(folder, decodeManifest(snapshot.manifest))
 
   const kept: (Uint8Array | undefined)[] = []

@@ -6,7 +6,7 @@ import { FLEET_SUBSCRIPTION } from '../../../../protocol/files/fleet.ts'
 import type { Proof } from '../../../../protocol/files/signatures.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { checkGroup, filesOf } from '../../files/hub.ts'
-import { Sources } from '../../files/source-reader.ts'
+import { SourceReader } from '../../files/source-reader.ts'
 import { awaitAnswers, type Lyre, type OptionNames, Scope } from '../../kit.ts'
 import type { DeployOptions } from './options.ts'
 import { listInstalled } from './version-listing.ts'
@@ -44,9 +44,9 @@ export async function signFolder(
 
   return await scope.run(async () => {
     const { signal } = scope
-    const sources = new Sources(store)
+    const sourceReader = new SourceReader(store)
     const listing = await listInstalled(store, folder, { ...order, signal })
-    const { version } = sources.describe(await sources.read(listing, { signal }), true)
+    const { version } = sourceReader.describe(await sourceReader.read(listing, { signal }), true)
 
     await scope.started('signVersion() needs a node that runs')
     await awaitAnswers(lyre, group, signal)

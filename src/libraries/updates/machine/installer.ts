@@ -40,7 +40,7 @@ const REASON_LENGTH_MAX = 900
 const FLAGS = { trial: '--then', check: '--check' } as const
 
 /** What an installer needs from its updater. */
-export interface InstallerContext {
+export interface VersionInstallerContext {
   /** The options of updates(), with `to` as an absolute path. */
   readonly options: UpdateOptions
   /** Aborting it cancels all work. */
@@ -56,14 +56,14 @@ export interface InstallerContext {
 }
 
 /** Installs the versions of one series in one folder. Calls of its methods must not overlap. */
-export class Installer {
-  readonly #context: InstallerContext
+export class VersionInstaller {
+  readonly #context: VersionInstallerContext
   readonly #versions: VersionStore
   readonly #releaseFolders: ReleaseFolders
   readonly #signal: AbortSignal
   #state: UpdateState
 
-  constructor(context: InstallerContext, versions: VersionStore, state: UpdateState) {
+  constructor(context: VersionInstallerContext, versions: VersionStore, state: UpdateState) {
     this.#context = context
     this.#versions = versions
     this.#releaseFolders = new ReleaseFolders(versions, (ms) => this.#pause(ms), context.options)
@@ -198,7 +198,7 @@ export class Installer {
     )
     // Check native addons only for deploys and local installs, because a share may be a mirror of packages for other machines.
     if (version.release || source.isLocal) {
-      const originals = versions.originals.folderOf(version)
+      const originals = versions.pristineCopies.folderOf(version)
       await checkAddons(versions.root, originals, manifest, versions.platform)
     }
 
@@ -365,20 +365,24 @@ export class Installer {
     confirm: Confirm,
   ): Promise<void> {
     const { version } = source
-    const { root, originals } = this.#versions
+    const { root, pristineCopies } = this.#versions
     const { current } = this.#state
     const isOther = current !== undefined && !isSame(current, version)
-    const like = isOther && (await originals.has(current)) ? originals.folderOf(current) : undefined
+    const like =
+      isOther && (await pristineCopies.has(current)) ? pristineCopies.folderOf(current) : undefined
     // Collect folders to seed the fetch from, because release folders of an earlier Lyre and plain fetches have no pristine copies.
     const releaseFolders = (await this.#releaseFolders.has(version))
       ? [root.at(nameOf(version))]
       : []
     if (isOther && like === undefined) releaseFolders.push(root.at(nameOf(current)))
     if (found.length > 0 && like === undefined) releaseFolders.push(root.to)
-    await this.#retryWhileFull(() => originals.begin(version, manifest, releaseFolders), confirm)
-    const place = { to: originals.folderOf(version), like, series: root.seriesPrefix }
+    await this.#retryWhileFull(
+      () => pristineCopies.begin(version, manifest, releaseFolders),
+      confirm,
+    )
+    const place = { to: pristineCopies.folderOf(version), like, series: root.seriesPrefix }
     const encoded = await source.fill(place, confirm)
-    await this.#retryWhileFull(() => originals.saveManifest(version, encoded), confirm)
+    await this.#retryWhileFull(() => pristineCopies.saveManifest(version, encoded), confirm)
   }
 
   #refuse([first]: readonly { readonly name: string }[]): void {

@@ -26,12 +26,12 @@ import type { FileStore } from '../../files/file-store.ts'
 import { checkGroup } from '../../files/hub.ts'
 import type { Schedule } from '../../files/receiving/file-placer.ts'
 import { seriesFor } from '../../files/series-id.ts'
-import { type Snapshot, Sources } from '../../files/source-reader.ts'
+import { type Snapshot, SourceReader } from '../../files/source-reader.ts'
 import { SourceTree } from '../../files/source-tree.ts'
 import { type Host, type OptionNames, UsageError } from '../../kit.ts'
 import { dataPathOf } from '../deploy/snapshot.ts'
 import { contentDigest } from './content-digest.ts'
-import { Installer } from './installer.ts'
+import { VersionInstaller } from './installer.ts'
 import type { PutAside, Update } from './options.ts'
 import type { Place, VersionSource } from './version-source.ts'
 import { rootNameOf, rootNamesIn, VersionStore, type VersionsDisk } from './version-store.ts'
@@ -122,7 +122,7 @@ export async function installFolder(
       putAside.push(...entries)
     },
   }
-  const installer = new Installer(context, versions, {
+  const installer = new VersionInstaller(context, versions, {
     key: offerKey(fresh, group),
     name,
     from: '',
@@ -181,7 +181,7 @@ export async function installFolder(
 
 /** @throws the error of the trial, when the former version is active again. */
 async function switchTo(
-  installer: Installer,
+  installer: VersionInstaller,
   source: VersionSource,
   trial: InstallVersionOptions['trial'],
 ): Promise<void> {
@@ -211,7 +211,7 @@ async function switchTo(
 
 /** Lets files that were installed already replace the offers that the machine has missed. */
 async function outrank(
-  installer: Installer,
+  installer: VersionInstaller,
   current: Version,
   offers: readonly VersionMetadata[],
 ): Promise<void> {
@@ -270,8 +270,8 @@ async function readFolder(store: FileStore, folder: string): Promise<Snapshot> {
   if (listing.get(store.nameOf(folder))?.kind === 'file') {
     throw new UsageError(`${folder} is a file: install the folder that it is in`)
   }
-  const sources = new Sources(store)
-  const snapshot = sources.describe(await sources.read(listing))
+  const sourceReader = new SourceReader(store)
+  const snapshot = sourceReader.describe(await sourceReader.read(listing))
   if (snapshot.leftOut.length === 0) return snapshot
   throw new UsageError(
     `${folder} has entries that cannot be installed: ${listOf(snapshot.leftOut)}. Replace or remove them`,

@@ -170,7 +170,7 @@ export class MachineAnnouncer {
     if (encoded === undefined) return undefined
     const manifest = decodeManifest(encoded)
     const size = { id: version.id, ...sizeOf(manifest.files) }
-    const ignored = await this.#versions.originals.ignoredIn(version)
+    const ignored = await this.#versions.pristineCopies.ignoredIn(version)
     const keptFiles = manifest.files
       .map(({ name }) => name)
       .filter((name) => isKeptFile(name, ignored))

@@ -40,7 +40,7 @@ export async function factsIn(
 }
 
 /** The originals and manifests in an install root. A version that an earlier Lyre has installed has neither. */
-export class Originals {
+export class PristineCopies {
   readonly #root: InstallRoot
 
   constructor(root: InstallRoot) {

@@ -138,7 +138,7 @@ export class ReleaseFolders {
       { ...incoming, data: undefined, version: { ...version, release: undefined } },
       outgoing,
     )
-    const originals = this.#versions.originals.folderOf(version)
+    const originals = this.#versions.pristineCopies.folderOf(version)
     const input = { plan, originals, outgoing, leftOut: new Set<string>() }
     await restoreReleaseFolder(this.#root, this.#backups, input, announce)
   }
@@ -235,7 +235,7 @@ export class ReleaseFolders {
     await pinOutwardLinks(root, incoming.found)
     const name = nameOf(version)
     const tempPath = root.at(`${name}.draft`)
-    const originals = this.#versions.originals.folderOf(version)
+    const originals = this.#versions.pristineCopies.folderOf(version)
     const leftOut = new Set(manifest.leftOut.map((entry) => entry.name))
 
     try {
@@ -451,7 +451,7 @@ export class ReleaseFolders {
   ): Promise<Plan> {
     const { data = [], carried = [] } = state
     const { release } = incoming.version
-    const originals = this.#versions.originals.folderOf(incoming.version)
+    const originals = this.#versions.pristineCopies.folderOf(incoming.version)
     const { installation, programGid } = this.#options
     const facts = await factsIn(this.#root.store, originals, incoming.manifest)
     // The machine's own patterns also count, because the publisher may not have heard of them.
@@ -463,7 +463,7 @@ export class ReleaseFolders {
       builds: await findBuilds(this.#root, originals, incoming.manifest),
       outgoing,
       earlier: isBack ? await this.#releaseFolderOf(nameOf(incoming.version)) : undefined,
-      ignored: await this.#versions.originals.ignoredIn(state.current),
+      ignored: await this.#versions.pristineCopies.ignoredIn(state.current),
       data,
       named: incoming.data ?? release?.data,
       notData: release?.notData,

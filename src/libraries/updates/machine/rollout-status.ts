@@ -6,7 +6,7 @@ import type { UpdateState, Version } from '../../../../protocol/updates/update-s
 import type { Update } from './options.ts'
 
 /** The reported status of one updated folder. */
-export class Answers {
+export class RolloutStatus {
   /** The part of the answer that cannot be derived from the stored state. */
   #last: Answer | undefined
 

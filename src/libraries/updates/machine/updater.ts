@@ -22,11 +22,11 @@ import { explain } from '../../files/fetch-error-messages.ts'
 import { fleetOf } from '../../files/fleet-status-publisher.ts'
 import { internalsOf, type Offer } from '../../files/offer.ts'
 import { isOn, pause, type ResettableTimer, Scope, TimeoutError, UsageError } from '../../kit.ts'
-import { Installer } from './installer.ts'
+import { VersionInstaller } from './installer.ts'
 import { type AnnouncerContext, MachineAnnouncer } from './machine-announcer.ts'
 import { ManualChangeWatcher } from './manual-change-watcher.ts'
 import type { Update, UpdateOptions } from './options.ts'
-import { Answers } from './rollout-status.ts'
+import { RolloutStatus } from './rollout-status.ts'
 import type { FolderStatus } from './status.ts'
 import { versionSourceOf } from './version-source.ts'
 import type { VersionStore } from './version-store.ts'
@@ -59,9 +59,9 @@ export class Updater {
   readonly #versions: VersionStore
   readonly #signal: AbortSignal
   readonly #retry: ResettableTimer
-  readonly #installer: Installer
+  readonly #installer: VersionInstaller
   readonly #announcer: MachineAnnouncer
-  readonly #answers: Answers
+  readonly #rolloutStatus: RolloutStatus
   readonly #manualChanges: ManualChangeWatcher
   readonly #machine: UpdateMachine<Offer>
   readonly #claiming: Promise<void> | undefined
@@ -86,11 +86,11 @@ export class Updater {
       describe: (offer) => ({ key: internalsOf(offer).key, value: internalsOf(offer).version }),
       hasPeers: (offer) => offer.peers.length > 0,
       isUnfinished: (offer) => unfinishedOf(offer).length > 0,
-      onRelease: (mark) => this.#answers.handleOffer(mark),
+      onRelease: (mark) => this.#rolloutStatus.handleOffer(mark),
       onDue: () => this.#wake(),
     })
 
-    this.#installer = new Installer(
+    this.#installer = new VersionInstaller(
       {
         options: context.options,
         signal: this.#signal,
@@ -113,7 +113,7 @@ export class Updater {
 
     const { name, from, pending, current } = state
     this.#subject = { id: pending?.version.id ?? '', name, from, offer: undefined }
-    this.#answers = new Answers(state)
+    this.#rolloutStatus = new RolloutStatus(state)
 
     // Take the lock now, to keep installVersion() out. If that fails, the next update retries, and reports the error.
     this.#claiming = current && versions.lock().catch(() => undefined)
@@ -142,7 +142,7 @@ export class Updater {
   refuse(offer: Offer): void {
     const { release } = internalsOf(offer).version
     if (release === undefined) return
-    this.#answers.refuse(release.mark, offer.from)
+    this.#rolloutStatus.refuse(release.mark, offer.from)
     this.#announce()
   }
 
@@ -340,7 +340,7 @@ export class Updater {
     const { state } = this
     this.#announcer.announce(
       { ...state, offered: this.#machine.offered },
-      this.#answers.answerIn(state),
+      this.#rolloutStatus.answerIn(state),
     )
   }
 
@@ -371,7 +371,7 @@ export class Updater {
     // Waiting for its turn is normal, so the answer gives no reason.
     const shown = verdict === 'held' ? undefined : error
     if (mark !== undefined)
-      this.#answers.handleUpdate(mark, { state, error: shown, putAside }, isIdle)
+      this.#rolloutStatus.handleUpdate(mark, { state, error: shown, putAside }, isIdle)
     this.#announce()
 
     const update = { ...this.#subject, state, has, error, ...(putAside?.length && { putAside }) }

@@ -159,7 +159,7 @@ export class Updates {
     if (current === undefined || name !== this.#options.installation?.name) return
 
     // Without the fact, peers compare the ids of versions.
-    const content = await versions.originals
+    const content = await versions.pristineCopies
       .readManifest(current)
       .then((manifest) => manifest && contentDigest(this.#tools.store, manifest))
       .catch(() => undefined)

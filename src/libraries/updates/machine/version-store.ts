@@ -15,7 +15,7 @@ import { seriesPrefixOf } from '../../files/receiving/write-record.ts'
 import { closeAfter, codeOf, type Disk, type Storage, UsageError } from '../../kit.ts'
 import { ifAllowed, leadsTo, OWNER, orAbsent, USUAL_MODES } from './fs-helpers.ts'
 import { CURRENT, InstallRoot, OWN_PREFIX } from './install-root.ts'
-import { Originals, type Served } from './pristine-copies.ts'
+import { PristineCopies, type Served } from './pristine-copies.ts'
 import { decodeState, encodeState } from './state-file.ts'
 
 const ROOT_NAME = /^\.lyre-[\da-f]{8}$/
@@ -52,7 +52,7 @@ export function isDiskFull(error: unknown): boolean {
 /** The folder `TO/.lyre-MARK`, and the links that lead into it. */
 export class VersionStore {
   readonly root: InstallRoot
-  readonly originals: Originals
+  readonly pristineCopies: PristineCopies
   readonly platform: Platform | undefined
   readonly #tools: VersionsDisk
   readonly #disk: Disk
@@ -62,7 +62,7 @@ export class VersionStore {
   /** @param to an absolute path. */
   constructor(tools: VersionsDisk, to: string, root: string) {
     this.root = new InstallRoot(tools.store, to, root)
-    this.originals = new Originals(this.root)
+    this.pristineCopies = new PristineCopies(this.root)
     this.platform = tools.platform
     this.#tools = tools
     this.#disk = tools.store.disk
@@ -71,12 +71,12 @@ export class VersionStore {
 
   /** The encoded manifest of the current or the previous version, if it is available. It needs no lock. */
   manifestOf(version: Version): Promise<Uint8Array | undefined> {
-    return this.originals.manifestOf(version)
+    return this.pristineCopies.manifestOf(version)
   }
 
   /** The pieces of the current or previous version that this machine can serve. It needs no lock. */
   serve(version: Version): Promise<Served | undefined> {
-    return this.originals.serve(version)
+    return this.pristineCopies.serve(version)
   }
 
   /** Creates and locks the install root. @throws UsageError if another program holds the lock. */

@@ -5,7 +5,7 @@ import type { SocketHost } from '../../../host/socket-host.ts'
 /** The longest wait for the backlog to be read. It applies when a peer sends as fast as we can read. */
 const READING_MS_MAX = 100
 
-export class Backlog {
+export class ConflateBacklog {
   readonly #clock: SocketHost['clock']
   readonly #handleRead: () => void
   #state: 'unread' | 'reading' | 'read' = 'unread'

@@ -6,7 +6,7 @@ import { TurnBudget } from './event-loop-budget.ts'
 import { InprocTransport } from './inproc.ts'
 import { nameTransport } from './names/transport.ts'
 import { CONTEXT_SETTINGS } from './options.ts'
-import { Polling } from './send-hold-after-block.ts'
+import { SendHold } from './send-hold-after-block.ts'
 import { Sessions } from './session-registry.ts'
 import { ipcTransport, tcpTransport } from './stream-transports.ts'
 import type { ContextState, Transport } from './types.ts'
@@ -20,14 +20,14 @@ export function createContextState(host: SocketHost, node?: SocketNode): Context
     ['lyre', nameTransport(node)],
   ])
   if (host.freePath !== undefined) transports.set('ipc', ipcTransport(host.freePath))
-  const polling = new Polling(host)
-  const sessions = new Sessions(host, settings, polling)
+  const sendHold = new SendHold(host)
+  const sessions = new Sessions(host, settings, sendHold)
   return {
     host,
     settings,
     transports,
     sessions,
-    polling,
+    sendHold,
     budget: new TurnBudget(host),
     socketCount: 0,
   }

@@ -6,7 +6,7 @@ import { type Frames, keepFrames } from '../../../../protocol/sockets/pipe.ts'
 import { createPattern, type PatternType } from '../../../../protocol/sockets/sockets.ts'
 import { SubscribingPattern } from '../../../../protocol/sockets/subscriber-patterns.ts'
 import type { Subscription } from '../../../../protocol/zmtp/subscriptions.ts'
-import { Backlog } from './conflate-backlog.ts'
+import { ConflateBacklog } from './conflate-backlog.ts'
 import { LoopPace } from './event-loop-budget.ts'
 import type { Event } from './events.ts'
 import { SOCKET_SETTINGS, type SocketSettings } from './options.ts'
@@ -47,7 +47,7 @@ export class CoreSocket {
   readonly #sending: PendingCall
   readonly #receiving: PendingCall
   readonly #pace: LoopPace
-  readonly #backlog: Backlog
+  readonly #backlog: ConflateBacklog
   readonly #warnings = new Set<string>()
   #watcher: (() => void) | undefined
   /** Sends the message that is held until the event loop has polled, so that the pattern only chooses peers that are still connected. */
@@ -63,7 +63,7 @@ export class CoreSocket {
       context.host.warn(TOO_MANY)
       throw new SocketError('EMFILE')
     }
-    if (context.socketCount++ === 0) context.polling.start()
+    if (context.socketCount++ === 0) context.sendHold.start()
     this.type = type
     this.context = context
     this.settings = { ...SOCKET_SETTINGS, ipv6, linger: blocky && type !== 'SUB' ? -1 : 0 }
@@ -75,7 +75,7 @@ export class CoreSocket {
     this.#sending = new PendingCall(context.host)
     this.#receiving = new PendingCall(context.host)
     this.#pace = new LoopPace(context.host, context.budget)
-    this.#backlog = new Backlog(context.host, () => this.handleChange())
+    this.#backlog = new ConflateBacklog(context.host, () => this.handleChange())
   }
 
   get isClosed(): boolean {
@@ -160,9 +160,9 @@ export class CoreSocket {
 
   /** Whether receiving must wait until a held send has gone out. If so, pending calls and the watcher are retried afterwards. */
   mustWait(): boolean {
-    const { polling } = this.context
-    if (polling.hasHeld) polling.afterHold(this.#handleRelease)
-    return polling.hasHeld
+    const { sendHold } = this.context
+    if (sendHold.hasHeld) sendHold.afterHold(this.#handleRelease)
+    return sendHold.hasHeld
   }
 
   /** Whether waiting can help after trySend() has failed. As in `zeromq`, a ROUTER with no writable peer waits for one. */
@@ -175,17 +175,17 @@ export class CoreSocket {
     this.checkOpen()
     this.#release()
     this.#checkWriting()
-    const { polling } = this.context
+    const { sendHold } = this.context
     const isTurnOver = this.#pace.step()
-    if (isTurnOver || polling.pause !== undefined) this.#prepare(frames)
-    if (!polling.isHolding) return this.#sendNow(frames, isTurnOver)
+    if (isTurnOver || sendHold.pause !== undefined) this.#prepare(frames)
+    if (!sendHold.isHolding) return this.#sendNow(frames, isTurnOver)
     const kept = keepFrames(frames)
     return new Promise((resolve) => {
       this.#sendHeld = () => {
         this.#pace.beginTurn()
         resolve(this.#sendNow(kept, false))
       }
-      polling.afterHold(this.#release)
+      sendHold.afterHold(this.#release)
     })
   }
 
@@ -219,7 +219,7 @@ export class CoreSocket {
     if (this.#state !== 'open') return
     this.#release()
     this.#state = 'closed'
-    if (--this.context.socketCount === 0) this.context.polling.stop()
+    if (--this.context.socketCount === 0) this.context.sendHold.stop()
     this.#sending.giveUp()
     this.#receiving.giveUp()
     this.#endpoints.close()
@@ -248,11 +248,11 @@ export class CoreSocket {
 
   /** Detects a blocked event loop before a message is sent. */
   #prepare(frames: Frames): void {
-    const { polling, host } = this.context
-    polling.handleSend(this.settings.sendHighWaterMark)
-    if (polling.pause === undefined || !this.#pattern.mayMiss(frames)) return
-    if (polling.stuckMs >= STUCK_MS) this.#warn(STUCK, true)
-    if (polling.turnMs >= BLOCK_MS) this.#missedAt = host.clock.now()
+    const { sendHold, host } = this.context
+    sendHold.handleSend(this.settings.sendHighWaterMark)
+    if (sendHold.pause === undefined || !this.#pattern.mayMiss(frames)) return
+    if (sendHold.stuckMs >= STUCK_MS) this.#warn(STUCK, true)
+    if (sendHold.turnMs >= BLOCK_MS) this.#missedAt = host.clock.now()
   }
 
   #sendNow(frames: Frames, isTurnOver: boolean): Promise<void> {

@@ -70,7 +70,7 @@ export class Dialler implements Endpoint {
   #dial(dial: Dial): void {
     if (this.#session.isEnded) return
     const { context, settings } = this.#owner
-    const lateMs = Math.max(this.#lateMs, context.polling.turnMs)
+    const lateMs = Math.max(this.#lateMs, context.sendHold.turnMs)
 
     let opened: StreamHandlers | undefined
     const stream = dial({
@@ -117,7 +117,7 @@ export class Dialler implements Endpoint {
     if (this.#owner.settings.reconnectInterval < 0) this.#session.end()
     if (this.#session.isEnded) return
     if (outcome === 'worked') this.#failureCount = 0
-    this.#lateMs = this.#owner.context.polling.turnMs
+    this.#lateMs = this.#owner.context.sendHold.turnMs
     const interval = Math.max(this.#nextIntervalMs(), outcome === 'refused' ? REFUSED_RETRY_MS : 0)
     this.#retry.set(deadlineOf(this.#owner.context.host, interval))
     this.#owner.report({ type: 'connect:retry', address: this.address, interval })

@@ -44,7 +44,7 @@ export class MessageConnection extends StreamConnection {
   /** The session's pipe. Kept here because it may outlive both the session and this connection. */
   #pipe: Pipe | undefined
   #hasFailed = false
-  /** The last pause (see Polling) during which a PING arrived. */
+  /** The last pause (see SendHold) during which a PING arrived. */
   #pingedPause: Pause | undefined
   readonly #timer: Timer = deferredTimer(this.host, () => this.#handleTimeout())
   #timerAt = NEVER
@@ -70,8 +70,8 @@ export class MessageConnection extends StreamConnection {
   }
 
   start(): void {
-    this.polling.handleEvent(true)
-    this.lateMs = Math.max(this.lateMs, this.polling.turnMs)
+    this.sendHold.handleEvent(true)
+    this.lateMs = Math.max(this.lateMs, this.sendHold.turnMs)
     const { type, settings } = this.owner
     const socketType = type as AnySocketType
     const handshake = this.owner.secure(
@@ -155,7 +155,7 @@ export class MessageConnection extends StreamConnection {
 
     if (this.isClosed || isLast) return
     if (zmtp.outputBytes > outputBytes) {
-      if (wasReady && zmtp.hasPinged) this.#pingedPause = this.polling.pause
+      if (wasReady && zmtp.hasPinged) this.#pingedPause = this.sendHold.pause
       this.flush()
     }
     this.#askHandler()
@@ -164,7 +164,7 @@ export class MessageConnection extends StreamConnection {
 
   override resume(): void {
     // Restart the silence timeouts: we had paused reading, so the peer was not really silent.
-    this.#zmtp?.excuse(this.host.clock.now())
+    this.#zmtp?.restartDeadline(this.host.clock.now())
     this.#silentAt = NEVER
     super.resume()
   }
@@ -215,7 +215,7 @@ export class MessageConnection extends StreamConnection {
 
   #handleInput(): void {
     this.#silentAt = NEVER
-    if (this.outcome !== 'worked') this.lateMs = Math.max(this.lateMs, this.polling.turnMs)
+    if (this.outcome !== 'worked') this.lateMs = Math.max(this.lateMs, this.sendHold.turnMs)
     if (!this.isPaused) this.read(false)
   }
 
@@ -282,7 +282,7 @@ export class MessageConnection extends StreamConnection {
     if (zmtp === undefined || this.isClosed) return
     const now = this.host.clock.now()
     this.#timerAt = NEVER
-    if (this.isPaused) zmtp.excuse(now)
+    if (this.isPaused) zmtp.restartDeadline(now)
     if (this.isPaused || this.#mayBeFull(zmtp)) this.#silentAt = NEVER
     if (now >= this.#silentAt) {
       this.abort()

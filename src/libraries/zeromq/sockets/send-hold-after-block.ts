@@ -26,7 +26,7 @@ export interface Pause {
 }
 
 /** The event loop, as the sockets of one context see it. */
-export class Polling {
+export class SendHold {
   /** Set after a long turn, until the event loop has read the input that arrived during that turn. */
   pause: Pause | undefined
   /** Whether sends are held back. This ends before `pause` does if the program keeps sending without yielding. */

@@ -4,7 +4,7 @@ import type { Pipe } from '../../../../protocol/sockets/pipe.ts'
 import type { Timer } from '../../../host/host.ts'
 import type { SocketHost } from '../../../host/socket-host.ts'
 import type { ContextSettings } from './options.ts'
-import type { Polling } from './send-hold-after-block.ts'
+import type { SendHold } from './send-hold-after-block.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 
 /** If process exit is delayed for this long, a warning says why. */
@@ -25,7 +25,7 @@ export interface LingeringSession {
 
 export class Sessions {
   readonly #host: SocketHost
-  readonly #polling: Polling
+  readonly #sendHold: SendHold
   readonly #all = new Set<LingeringSession>()
   readonly #byPipe = new WeakMap<Pipe, LingeringSession>()
   /** The sessions for which the end of the program waits. */
@@ -33,9 +33,9 @@ export class Sessions {
   readonly #warning: Timer
   #unwatch: (() => void) | undefined
 
-  constructor(host: SocketHost, settings: ContextSettings, polling: Polling) {
+  constructor(host: SocketHost, settings: ContextSettings, sendHold: SendHold) {
     this.#host = host
-    this.#polling = polling
+    this.#sendHold = sendHold
     this.#warning = weakTimer(host, () => host.warn(settings.blocky ? WARNING + ADVICE : WARNING))
   }
 
@@ -74,7 +74,7 @@ export class Sessions {
   }
 
   #flushAll(): void {
-    this.#polling.release()
+    this.#sendHold.release()
     for (const session of this.#all) session.handleProcessEnd()
   }
 

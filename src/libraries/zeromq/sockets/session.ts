@@ -171,7 +171,7 @@ export class Session {
     if (this.#state !== 'working') return
     this.#state = 'lingering'
     if (this.#pipe !== undefined) this.owner.pattern.detach(this.#pipe)
-    if (this.owner.lingerMs() === 0) this.owner.context.polling.release()
+    if (this.owner.lingerMs() === 0) this.owner.context.sendHold.release()
     this.#connection?.flush()
     if (this.owner.lingerMs() === 0) this.end()
     else this.#deliver()
@@ -217,7 +217,7 @@ export class Session {
   }
 
   #expire(): void {
-    this.owner.context.polling.release()
+    this.owner.context.sendHold.release()
     if (this.#state === 'lingering') this.end()
     else {
       this.#pipe?.dropUnsent()

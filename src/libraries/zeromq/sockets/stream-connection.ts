@@ -4,7 +4,7 @@ import type { Frames } from '../../../../protocol/sockets/pipe.ts'
 import type { Subscription } from '../../../../protocol/zmtp/subscriptions.ts'
 import type { Stream, StreamHandlers, Timer } from '../../../host/host.ts'
 import type { SocketHost } from '../../../host/socket-host.ts'
-import { BLOCK_MS, type Pause, type Polling } from './send-hold-after-block.ts'
+import { BLOCK_MS, type Pause, type SendHold } from './send-hold-after-block.ts'
 import type { Connection, Session } from './session.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 import type { EndpointOwner } from './types.ts'
@@ -41,8 +41,8 @@ export abstract class StreamConnection implements Connection {
   /** Whether the stream has bytes that have not left. */
   protected isBlocked = false
   protected isPaused = false
-  protected readonly polling: Polling
-  /** The last pause (see Polling) during which this connection had messages to write. They are lost if the peer had already closed. */
+  protected readonly sendHold: SendHold
+  /** The last pause (see SendHold) during which this connection had messages to write. They are lost if the peer had already closed. */
   #riskyPause: Pause | undefined
   readonly #handleEnd: (outcome: Outcome) => void
   #turnMessages = 0
@@ -61,7 +61,7 @@ export abstract class StreamConnection implements Connection {
     this.session = session
     this.owner = session.owner
     this.host = session.owner.context.host
-    this.polling = session.owner.context.polling
+    this.sendHold = session.owner.context.sendHold
     this.stream = stream
     this.address = address
     this.#handleEnd = handleEnd
@@ -106,12 +106,12 @@ export abstract class StreamConnection implements Connection {
 
   offer(frames: Frames, isGreeting = false): boolean {
     if (this.isBlocked) return false
-    const { polling } = this
-    if (polling.isHolding && !isGreeting) {
-      polling.afterHold(this.#pump)
+    const { sendHold } = this
+    if (sendHold.isHolding && !isGreeting) {
+      sendHold.afterHold(this.#pump)
       return false
     }
-    this.#riskyPause = polling.pause
+    this.#riskyPause = sendHold.pause
     this.encode(frames)
     this.writeSoon()
     return true
@@ -152,7 +152,7 @@ export abstract class StreamConnection implements Connection {
   }
 
   protected noteInput(): void {
-    this.polling.handleEvent(true)
+    this.sendHold.handleEvent(true)
     if (this.#isParting) this.#ending?.set(deadlineOf(this.host, this.#silenceMs))
     else this.owner.handleInput()
   }
@@ -185,8 +185,8 @@ export abstract class StreamConnection implements Connection {
     this.#turnMessages = 0
     if (this.#isGathering) this.host.clock.defer(this.#endTurn)
     if (this.isClosed) return
-    this.polling.handleEvent(false)
-    if (this.hasSent && this.outputBytes > 0) this.#riskyPause = this.polling.pause
+    this.sendHold.handleEvent(false)
+    if (this.hasSent && this.outputBytes > 0) this.#riskyPause = this.sendHold.pause
     this.flush()
     this.session.pump()
   }
@@ -197,7 +197,7 @@ export abstract class StreamConnection implements Connection {
 
   #handleDrain(): void {
     if (this.isClosed) return
-    this.polling.handleEvent(false)
+    this.sendHold.handleEvent(false)
     this.isBlocked = false
     this.drained()
     this.flush()
@@ -205,11 +205,11 @@ export abstract class StreamConnection implements Connection {
   }
 
   #handleClose(): void {
-    this.polling.handleEvent(true)
+    this.sendHold.handleEvent(true)
     // The stream takes nothing more, so later messages stay in the pipe.
     this.isBlocked = true
     if (!this.isClosed) this.read(true)
-    const { pause } = this.polling
+    const { pause } = this.sendHold
     const loss = pause && !this.isClosed ? this.lossIn(pause) : undefined
     if (loss !== undefined) this.owner.warn(loss)
     this.#ending?.set(NEVER)

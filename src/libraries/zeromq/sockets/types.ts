@@ -8,7 +8,7 @@ import type { SocketHost } from '../../../host/socket-host.ts'
 import type { TurnBudget } from './event-loop-budget.ts'
 import type { Event } from './events.ts'
 import type { ContextSettings, SocketSettings } from './options.ts'
-import type { Polling } from './send-hold-after-block.ts'
+import type { SendHold } from './send-hold-after-block.ts'
 import type { Sessions } from './session-registry.ts'
 
 /** The state that all sockets of a context share. */
@@ -18,7 +18,7 @@ export interface ContextState {
   /** By the name before `://`. */
   readonly transports: Map<string, Transport>
   readonly sessions: Sessions
-  readonly polling: Polling
+  readonly sendHold: SendHold
   /** Shared, because with one budget per socket, a loop over two sockets would pass only one message in two turns of a busy program. */
   readonly budget: TurnBudget
   socketCount: number

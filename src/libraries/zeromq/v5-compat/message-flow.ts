@@ -19,7 +19,7 @@ interface Outgoing {
 }
 
 /** The send queue and receive loop of one version 5 socket. Keeps the process alive from construction on. */
-export class Flow {
+export class MessageFlow {
   readonly core: CoreSocket
   readonly #emitter: EventEmitter
   readonly #pace: LoopPace

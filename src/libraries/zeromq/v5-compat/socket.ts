@@ -7,7 +7,7 @@ import { frameOf, type MessageLike } from '../messages.ts'
 import { checkAddress, SOCKET_TYPES } from '../socket.ts'
 import { CoreSocket } from '../sockets/core-socket.ts'
 import * as zmq from './constants.ts'
-import { type Callback, Flow } from './message-flow.ts'
+import { type Callback, MessageFlow } from './message-flow.ts'
 import { getOption, type NamedOptions, options, setOption } from './options.ts'
 
 /** The names of the socket types. `xreq` is `dealer`, and `xrep` is `router`. */
@@ -93,7 +93,7 @@ export const types: Readonly<Record<SocketType, number>> = {
 }
 
 const FLOW = Symbol('flow')
-type Instance = Socket & { readonly [FLOW]: Flow }
+type Instance = Socket & { readonly [FLOW]: MessageFlow }
 type Methods = Omit<Socket, keyof EventEmitter | keyof NamedOptions | 'type' | 'closed'>
 
 /** Creates a socket without options. */
@@ -103,7 +103,7 @@ export const Socket = function Socket(this: Socket, type: SocketType): void {
   Reflect.apply(EventEmitter, this, [])
   this.type = type
   const core = new CoreSocket(name, contextStateOf(context))
-  Object.defineProperty(this, FLOW, { value: new Flow(core, this) })
+  Object.defineProperty(this, FLOW, { value: new MessageFlow(core, this) })
 } as SocketConstructor
 
 const METHODS: Methods & ThisType<Instance> = {

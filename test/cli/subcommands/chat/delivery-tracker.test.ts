@@ -1,12 +1,12 @@
 /** A message is delivered if any of its recipients has read it. */
 
 import t from 'tap'
-import { Deliveries } from '../../../../cli/subcommands/chat/delivery-tracker.ts'
+import { ChatDeliveryTracker } from '../../../../cli/subcommands/chat/delivery-tracker.ts'
 import { Simulation } from '../../../../sim/index.ts'
 
 /** @param messages the recipients of each message, a letter for each. */
 function isDelivered(messages: string[], unread: Record<string, number>): boolean {
-  const deliveries = new Deliveries()
+  const deliveries = new ChatDeliveryTracker()
   for (const letters of messages) deliveries.add([...letters].map((uuid) => ({ uuid })))
   for (const [uuid, count] of Object.entries(unread)) deliveries.settle(uuid, count)
   return deliveries.isDelivered
@@ -25,7 +25,7 @@ t.test('each message needs a reader', async (t) => {
 })
 
 t.test('messages of the node about files do not count as lost lines', async (t) => {
-  const deliveries = new Deliveries()
+  const deliveries = new ChatDeliveryTracker()
   deliveries.add([{ uuid: 'a' }])
   for (const uuid of 'ab') deliveries.settle(uuid, 3)
   t.same([deliveries.lostAt('a'), deliveries.lostAt('b'), deliveries.outcome.lost], [1, 0, 1])
@@ -37,7 +37,7 @@ t.test('a line that a peer has confirmed stays delivered, whatever is lost later
   const [ada, bob] = ['ada', 'bob'].map((name) => simulation.createLyre({ name }))
   await Promise.all([ada.start(), bob.start()])
   await simulation.run(2_000)
-  const deliveries = new Deliveries()
+  const deliveries = new ChatDeliveryTracker()
   deliveries.watch(ada)
   const { uuid } = bob
   const say = (line: string) => {

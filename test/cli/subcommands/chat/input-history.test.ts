@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import t from 'tap'
-import { History } from '../../../../cli/subcommands/chat/input-history.ts'
+import { InputHistory } from '../../../../cli/subcommands/chat/input-history.ts'
 import { HISTORY_LINES_MAX } from '../../../../cli/terminal/line-editor.ts'
 import { appendAsWindows } from '../../../support/files.ts'
 import { limitFiles } from '../../../support/full-disk.ts'
@@ -15,8 +15,8 @@ const never = (message: string) => {
 
 t.test('the history keeps the newest lines of all sessions, for its owner', async (t) => {
   const path = `${t.testdir({})}/history`
-  const one = new History(path, never)
-  const two = new History(path, never)
+  const one = new InputHistory(path, never)
+  const two = new InputHistory(path, never)
   one.add('one\nwith lines')
   two.add('two')
   two.add('two')
@@ -25,7 +25,7 @@ t.test('the history keeps the newest lines of all sessions, for its owner', asyn
   one.close()
   two.close()
   assertPrivate(t, path)
-  const again = new History(path, never)
+  const again = new InputHistory(path, never)
   t.equal(again.lines.length, HISTORY_LINES_MAX)
   t.equal(again.lines.at(-1), `line ${HISTORY_LINES_MAX - 1}`)
   again.close()
@@ -36,7 +36,7 @@ t.test('a damaged last line is left out, with a notice', async (t) => {
   for (const end of ['"tw', '\0\0\0\0', '"tw\0\0', '"zw\xc3']) {
     writeFileSync(path, `"one"\n${end}`, 'latin1')
     const notices = []
-    const history = new History(path, (notice) => notices.push(notice))
+    const history = new InputHistory(path, (notice) => notices.push(notice))
     t.same(history.lines, ['one'])
     t.match(notices, [/damaged last line/])
     history.add('three')
@@ -47,14 +47,14 @@ t.test('a damaged last line is left out, with a notice', async (t) => {
 
 t.test('a full disk does not cost the history, and other sessions keep adding', async (t) => {
   const path = `${t.testdir({ history: '"one"\n' })}/history`
-  const other = new History(path, never)
+  const other = new InputHistory(path, never)
   writeFileSync(path, '"one"\r\n')
   await t.test('while it is full', async (t) => {
     limitFiles(t, 2)
-    t.throws(() => new History(path, never), /ENOSPC/)
+    t.throws(() => new InputHistory(path, never), /ENOSPC/)
     t.equal(readFileSync(path, 'utf8'), '"one"\r\n')
   })
-  new History(path, never).close()
+  new InputHistory(path, never).close()
   other.add('two')
   t.equal(readFileSync(path, 'utf8'), '"one"\n"two"\n')
 })
@@ -68,7 +68,7 @@ t.test('a history that an editor saved is read and continued', async (t) => {
     gzipSync('"one"\n\n"zwölf"\n'),
   ]) {
     writeFileSync(path, saved)
-    const history = new History(path, never)
+    const history = new InputHistory(path, never)
     t.same(history.lines, ['one', 'zwölf'])
     history.add('three')
     history.close()
@@ -84,7 +84,7 @@ t.test('a file that is no history is refused and not changed', async (t) => {
     ['[1]', /its line 1 was not written by lyre chat/],
   ] as const) {
     writeFileSync(path, text)
-    t.throws(() => new History(path, never), { name: 'UsageError', message })
+    t.throws(() => new InputHistory(path, never), { name: 'UsageError', message })
     t.equal(readFileSync(path, 'utf8'), text)
   }
 })
@@ -92,7 +92,7 @@ t.test('a file that is no history is refused and not changed', async (t) => {
 t.test('the oldest lines are removed on Windows, too', async (t) => {
   appendAsWindows(t)
   const path = `${t.testdir({ history: '"one"' })}/history`
-  const history = new History(path, never)
+  const history = new InputHistory(path, never)
   for (let count = 0; count <= HISTORY_LINES_MAX; count++) history.add(`line ${count}`)
   history.close()
   const lines = readFileSync(path, 'utf8').trimEnd().split('\n')

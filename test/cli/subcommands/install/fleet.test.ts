@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { setImmediate as turn } from 'node:timers/promises'
 import t from 'tap'
 import { runInBatches } from '../../../../cli/subcommands/install/fleet/batches.ts'
-import { Connections } from '../../../../cli/subcommands/install/fleet/connections.ts'
+import { SshConnections } from '../../../../cli/subcommands/install/fleet/connections.ts'
 import { Handover } from '../../../../cli/subcommands/install/fleet/handover.ts'
 import {
   findMoves,
@@ -146,9 +146,9 @@ t.test('after a failed move, the old copy starts only when the new one has ended
   const stepsIf = async (...failing: string[]): Promise<string[]> => {
     const steps: string[] = []
     const copy = (age: string) => ({
-      async control(verb: string): Promise<void> {
-        if (failing.includes(`${verb} ${age}`)) throw new Error('it has failed')
-        steps.push(`${verb} ${age}`)
+      async control(action: string): Promise<void> {
+        if (failing.includes(`${action} ${age}`)) throw new Error('it has failed')
+        steps.push(`${action} ${age}`)
       },
     })
     const handover = new Handover({ target: copy('new') as never, print() {}, warn() {} }, [
@@ -192,7 +192,7 @@ t.test('prompts come in order, and a changed host key gets its remedy', NEEDS_SH
     variables,
     signal: new AbortController().signal,
   }
-  const connections = new Connections(options, { ask, close() {} } as never)
+  const connections = new SshConnections(options, { ask, close() {} } as never)
   const results = await Promise.allSettled(
     ['off', 'a', 'new', 'b'].map((host) => connections.open(host)),
   )

@@ -14,7 +14,7 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import t, { type Test } from 'tap'
-import { Archive, parseLine } from '../../../../cli/subcommands/log/archive.ts'
+import { LogArchive, parseLine } from '../../../../cli/subcommands/log/archive.ts'
 import { filesOf, readFiles, readingOf } from '../../../../cli/subcommands/log/file-reader.ts'
 import { appendAsWindows, failure, replaceFiles } from '../../../support/files.ts'
 import { newFolder } from '../../../support/folders.ts'
@@ -27,7 +27,7 @@ const NEVER = { bytesMax: Number.POSITIVE_INFINITY, ageMaxMs: Number.POSITIVE_IN
 
 function archiveIn(t: Test, folder: string, rotation = NEVER) {
   const told: string[] = []
-  const archive = new Archive(folder, rotation, {
+  const archive = new LogArchive(folder, rotation, {
     failed: ({ message }) => told.push(message),
     recovered: (count) => told.push(`${count} lost`),
   })
@@ -199,7 +199,7 @@ t.test(
       const folder = join(newFolder(t), 'logs')
       const replaced: string[] = []
       const handlers = { failed: t.threw, recovered() {}, replaced: (file) => replaced.push(file) }
-      const archive = new Archive(folder, NEVER, handlers)
+      const archive = new LogArchive(folder, NEVER, handlers)
       archive.add([recordLine(1)])
       const [file = ''] = filesOf(folder)
       harm(file, folder)
@@ -273,13 +273,13 @@ t.test('an unusable folder is an error at once', async (t) => {
   const folder = newFolder(t)
   writeFileSync(join(folder, 'file'), '')
   const handlers = { failed: () => {}, recovered: () => {} }
-  t.throws(() => new Archive(join(folder, 'file', 'logs'), NEVER, handlers), {
+  t.throws(() => new LogArchive(join(folder, 'file', 'logs'), NEVER, handlers), {
     message: IS_WINDOWS ? /^cannot save to .*: ENO(ENT|TDIR)/ : /^cannot save to .*: ENOTDIR/,
   })
   // Node.js itself would search for a parent folder for ever.
   if (!NEEDS_PROC.skip) {
     for (const path of ['/proc/logs', '/proc/logs/of/today']) {
-      t.throws(() => new Archive(path, NEVER, handlers), { message: /^cannot save to \/proc/ })
+      t.throws(() => new LogArchive(path, NEVER, handlers), { message: /^cannot save to \/proc/ })
     }
   }
   t.throws(() => filesOf(join(folder, 'nothing')), { message: /there is no .*nothing/ })

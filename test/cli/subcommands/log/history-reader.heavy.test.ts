@@ -5,14 +5,14 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import t from 'tap'
 import { readHistory } from '../../../../cli/subcommands/log/history-reader.ts'
-import { Bar } from '../../../../cli/terminal/progress-line.ts'
+import { ProgressLine } from '../../../../cli/terminal/progress-line.ts'
 import type { LogLine } from '../../../../src/index.ts'
 import { newFolder } from '../../../support/folders.ts'
 import { EPOCH, PEER } from '../../../support/log.ts'
 import { gapLine, recordLine } from '../../../support/log-lines.ts'
 import { recalled } from '../../../support/recall.ts'
 
-const bar = new Bar({ shown: false })
+const bar = new ProgressLine({ shown: false })
 
 /** A line as text: `1`, `gap 2+3`, `restart`. */
 function plain(line: LogLine): string {

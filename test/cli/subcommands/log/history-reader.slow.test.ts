@@ -4,14 +4,14 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { readHistory } from '../../../../cli/subcommands/log/history-reader.ts'
-import { Bar } from '../../../../cli/terminal/progress-line.ts'
+import { ProgressLine } from '../../../../cli/terminal/progress-line.ts'
 import type { LogLine } from '../../../../src/index.ts'
 import { ended, startCommand } from '../../../support/command.ts'
 import { newFolder } from '../../../support/folders.ts'
 import { gapLine, recordLine } from '../../../support/log-lines.ts'
 import { recalled } from '../../../support/recall.ts'
 
-const bar = new Bar({ shown: false })
+const bar = new ProgressLine({ shown: false })
 /** The text of a record. */
 const plain = (line: LogLine) => (line.event === 'record' ? line.record.text : line.event)
 

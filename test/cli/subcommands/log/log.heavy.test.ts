@@ -122,7 +122,7 @@ t.test('collected events of all nodes explain an exit', async (t) => {
   ])
 })
 
-t.test('each verb logs to a collector if a flag or variable says so', async (t) => {
+t.test('each subcommand logs to a collector if a flag or variable says so', async (t) => {
   const node = await network()
   const log = callChild(t, ['log', ...node, '--json', '--name', 'eye', '--log-level', 'info'])
   await log.next('start')

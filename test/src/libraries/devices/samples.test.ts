@@ -33,7 +33,7 @@ t.test('a device key, its list, an invitation and a recovery key of version 1 op
   const device = OwnDevice.find(systemHost, findKey(systemHost, networkKey), undefined) as OwnDevice
   device.prepare(ciphers)
   const { entries, network } = device.list
-  t.ok([...entries.values()].every((entry) => isGenuine(device.notary, entry)))
+  t.ok([...entries.values()].every((entry) => isGenuine(device.networkSignatures, entry)))
 
   t.match(readInvitation(systemHost, join(folder, 'invitation')), {
     network,

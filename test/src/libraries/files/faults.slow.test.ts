@@ -38,7 +38,7 @@ class Run {
     }
   }
 
-  async judge(field: Field): Promise<void> {
+  async check(field: Field): Promise<void> {
     const simulation = this.#simulation
     for (let index = 0; index < NODES; index++) {
       const lyre = simulation.createLyre({ name: `node ${index}` })
@@ -137,7 +137,7 @@ t.test('all nodes get all files', async (t) => {
   skipDigest(t)
   await playInField(t, chooseSeeds(10), async (seed, field) => {
     const run = new Run(seed)
-    await run.judge(field)
+    await run.check(field)
     return run.faults
   })
 })

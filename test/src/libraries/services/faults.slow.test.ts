@@ -65,7 +65,7 @@ class Run {
     })
   }
 
-  async judge(field: Field): Promise<void> {
+  async check(field: Field): Promise<void> {
     const simulation = this.#simulation
     for (let index = 0; index < NODES; index++) {
       this.#add(simulation.createLyre({ name: `node ${index}` }), index)
@@ -234,7 +234,7 @@ t.test('calls keep their promises', async (t) => {
   const sum = { answered: 0, failed: 0 }
   await playInField(t, chooseSeeds(20), async (seed, field) => {
     const run = new Run(seed)
-    await run.judge(field)
+    await run.check(field)
     sum.answered += run.counts.answered
     sum.failed += run.counts.failed
     return run.faults
@@ -246,7 +246,7 @@ t.test('calls keep their promises', async (t) => {
 t.test('a visitor finds no server while two have crashed and two are cut off', async (t) => {
   const seed = 359_732_821_954
   const [run, field] = [new Run(seed), new Field(seed)]
-  await run.judge(field)
+  await run.check(field)
   t.same([...run.faults, ...field.errors], [])
   t.equal(run.counts.unserved, 1)
 })

@@ -38,7 +38,7 @@ t.test('what a failed version rewrites reaches neither the previous one nor peer
 t.test('a damaged original is not served', async (t) => {
   const machine = await withFirst()
   const { current } = machine.state
-  machine.disk.writeFile(`${machine.versions.originals.folderOf(current)}/app/main`, 'eno')
+  machine.disk.writeFile(`${machine.versions.pristineCopies.folderOf(current)}/app/main`, 'eno')
   const served = await machine.run(machine.versions.serve(current))
   t.equal(await machine.run(served.read(0)), undefined)
 })
@@ -475,7 +475,7 @@ t.test('a folder of 689a6d5 serves its versions, and keeps its data', async (t) 
   t.same([step.putAside, machine.state.carried], [[], ['app/data', 'app/db']])
   t.same(['app/settings', 'app/data/readings'].map(machine.read), ['app/settings', 'data/readings'])
   t.equal(machine.read(`${await machine.resolve('app/db')}-wal`), 'db-wal')
-  const original = `${machine.versions.originals.folderOf(machine.state.current)}/app/lib/same`
+  const original = `${machine.versions.pristineCopies.folderOf(machine.state.current)}/app/lib/same`
   t.equal((await run(calls.stat(original))).nlink, 1)
 })
 

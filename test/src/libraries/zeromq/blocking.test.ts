@@ -152,7 +152,7 @@ t.test('a result leaves before the program gets its next job', async (t) => {
   while (!socket.isReadable) await setImmediate()
   block()
   void send('result')
-  t.equal(await socket.receive(() => socket.context.polling.isHolding), false)
+  t.equal(await socket.receive(() => socket.context.sendHold.isHolding), false)
 })
 
 t.test('a program that stays busy waits for only one poll', async (t) => {
@@ -163,7 +163,7 @@ t.test('a program that stays busy waits for only one poll', async (t) => {
     block()
     await setImmediate()
   }
-  t.notOk(socket.context.polling.isHolding)
+  t.notOk(socket.context.sendHold.isHolding)
 })
 
 t.test('a task that dies with the queue of its worker is reported', async (t) => {

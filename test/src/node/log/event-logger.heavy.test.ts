@@ -5,9 +5,9 @@ import { type Place, Simulation } from '../../../../sim/index.ts'
 import { UsageError } from '../../../../src/errors.ts'
 import type { Status } from '../../../../src/node/log/event-logger.ts'
 import {
+  EventLogger,
+  type EventLoggerOptions,
   type Observation,
-  Observer,
-  type ObserverOptions,
 } from '../../../../src/node/log/event-logger.ts'
 import { LogReceiver } from '../../../../src/node/log/receiver.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
@@ -419,20 +419,20 @@ t.test('the status has no timer if the level excludes it', async (t) => {
 
   for (const level of ['off', 'warning', 'info'] as const) {
     const options = { ...quiet, uuid: '1'.repeat(32), name: 'bob', level }
-    const observer = new Observer(world.host(), options, handlers)
+    const logger = new EventLogger(world.host(), options, handlers)
     const handleTimeout = (ms: number) => {
       now = ms
-      observer.handleTimeout(ms)
+      logger.handleTimeout(ms)
     }
 
-    observer.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
+    logger.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
     handleTimeout(0)
-    t.equal(observer.pollTimeout(), Number.POSITIVE_INFINITY, 'nothing leaves')
+    t.equal(logger.pollTimeout(), Number.POSITIVE_INFINITY, 'nothing leaves')
 
     const said: Observation[] = []
     world.channels.set('lyre:status', said)
     handleTimeout(1_000)
-    t.equal(observer.pollTimeout(), 31_000, 'somebody listens')
+    t.equal(logger.pollTimeout(), 31_000, 'somebody listens')
     handleTimeout(30_999)
     t.same(said, [])
     handleTimeout(31_000)
@@ -440,17 +440,17 @@ t.test('the status has no timer if the level excludes it', async (t) => {
 
     world.channels.delete('lyre:status')
     handleTimeout(61_000)
-    t.equal(observer.pollTimeout(), Number.POSITIVE_INFINITY)
+    t.equal(logger.pollTimeout(), Number.POSITIVE_INFINITY)
   }
 
   t.same(calls, [1_000, 31_000, 1_000, 31_000, 1_000, 31_000])
 })
 
 /** An observer without a node, with its own timer, and a peer that collects at AT. */
-function observed(world: World, options: Partial<ObserverOptions> = {}) {
+function observed(world: World, options: Partial<EventLoggerOptions> = {}) {
   const host = world.host()
-  const timer = host.clock.timer(() => observer.handleTimeout(world.now))
-  const observer: Observer = new Observer(
+  const timer = host.clock.timer(() => logger.handleTimeout(world.now))
+  const logger: EventLogger = new EventLogger(
     host,
     {
       ...{ uuid: '1'.repeat(32), name: 'bob', header: undefined, level: 'warning', publish: true },
@@ -461,7 +461,7 @@ function observed(world: World, options: Partial<ObserverOptions> = {}) {
       problems: new Problems(() => world.now),
       settle: () => {},
       warn: () => {},
-      sooner: () => timer.set(observer.pollTimeout()),
+      sooner: () => timer.set(logger.pollTimeout()),
       status: statusOf,
       addresses: () => ['127.0.0.1'],
     },
@@ -469,71 +469,71 @@ function observed(world: World, options: Partial<ObserverOptions> = {}) {
   const [uuid, endpoint] = ['2'.repeat(32), 'tcp://127.0.0.1:2']
   const headers = { 'X-ZRELOG': AT }
   const peer: Peer = { uuid, name: 'alice', endpoint, headers, groups: [], state: 'entered' }
-  return { observer, peer, enter: () => observer.handlePeer({ type: 'enter', peer }) }
+  return { logger, peer, enter: () => logger.handlePeer({ type: 'enter', peer }) }
 }
 
 t.test('a collector that enters during start() is dialled at once', async (t) => {
   const world = new World()
   const { receiver } = await receiverOf(world)
-  const { observer, enter } = observed(world)
+  const { logger, enter } = observed(world)
   enter()
   await world.advance(1_000)
   t.same(world.streams, [], 'not before we are there')
-  observer.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
+  logger.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
   await world.settle()
   t.equal(receiver.diagnostics().connections, 1)
-  t.match(observer.diagnostics().log.collectors, [{ endpoint: AT, state: 'connected' }])
-  await Promise.all([observer.stop(0), world.settle()])
+  t.match(logger.diagnostics().log.collectors, [{ endpoint: AT, state: 'connected' }])
+  await Promise.all([logger.stop(0), world.settle()])
 })
 
 t.test('after a sleep a missing collector is dialled at once (log.md 5.6)', async (t) => {
   const world = new World()
-  const { observer, enter } = observed(world)
+  const { logger, enter } = observed(world)
   enter()
-  observer.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
+  logger.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
   await world.advance(60_000)
-  observer.handleWake(world.now)
-  t.match(observer.diagnostics().log.collectors, [{ state: 'dialling' }])
-  await Promise.all([observer.stop(0), world.settle()])
+  logger.handleWake(world.now)
+  t.match(logger.diagnostics().log.collectors, [{ state: 'dialling' }])
+  await Promise.all([logger.stop(0), world.settle()])
 })
 
 t.test('a collector of a start that failed is forgotten', async (t) => {
   const world = new World()
   await receiverOf(world)
-  const { observer, peer, enter } = observed(world)
+  const { logger, peer, enter } = observed(world)
   enter()
-  observer.handlePeer({ type: 'exit', peer, cause: 'stop', lost: 0 })
-  await observer.stop(0)
-  observer.handleFailure(new Error('the port is taken'))
-  observer.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
+  logger.handlePeer({ type: 'exit', peer, cause: 'stop', lost: 0 })
+  await logger.stop(0)
+  logger.handleFailure(new Error('the port is taken'))
+  logger.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
   await world.advance(1_000)
-  t.same(observer.diagnostics().log.collectors, [])
+  t.same(logger.diagnostics().log.collectors, [])
   t.same(world.streams, [])
   enter()
   await world.settle()
-  t.match(observer.diagnostics().log.collectors, [{ endpoint: AT, state: 'connected' }])
-  await Promise.all([observer.stop(0), world.settle()])
+  t.match(logger.diagnostics().log.collectors, [{ endpoint: AT, state: 'connected' }])
+  await Promise.all([logger.stop(0), world.settle()])
 })
 
 t.test('a refused header is counted once', async (t) => {
   const world = new World()
-  const { observer, peer } = observed(world, { header: 'nowhere' })
-  const refused = () => observer.diagnostics().log.counters['header-refused']
+  const { logger, peer } = observed(world, { header: 'nowhere' })
+  const refused = () => logger.diagnostics().log.counters['header-refused']
   const enter = (header: string) => {
     const headers = { 'X-ZRELOG': header }
-    observer.handlePeer({ type: 'enter', peer: { ...peer, headers } })
+    logger.handlePeer({ type: 'enter', peer: { ...peer, headers } })
   }
   enter('tcp://10.9.9.9:22')
   t.equal(refused(), undefined)
-  observer.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
+  logger.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
   t.equal(refused(), 2, 'its and ours')
-  observer.follow({ endpoint: 'tcp://127.0.0.1:2', places: [] }, { isElsewhere: true })
-  observer.follow({ endpoint: 'tcp://127.0.0.1:3', places: [] }, { isElsewhere: true })
+  logger.follow({ endpoint: 'tcp://127.0.0.1:2', places: [] }, { isElsewhere: true })
+  logger.follow({ endpoint: 'tcp://127.0.0.1:3', places: [] }, { isElsewhere: true })
   t.equal(refused(), 2)
   enter('tcp://10.9.9.9:23')
   enter('tcp://10.9.9.9:23')
   t.equal(refused(), 3)
-  await observer.stop(0)
+  await logger.stop(0)
 })
 
 t.test('a warning has its own event', async (t) => {

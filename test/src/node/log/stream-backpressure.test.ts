@@ -1,7 +1,7 @@
 import t from 'tap'
 import type { ProcessEnd } from '../../../../src/host/host.ts'
 import type { Observation } from '../../../../src/node/log/event-logger.ts'
-import { Pacer } from '../../../../src/node/log/stream-backpressure.ts'
+import { StreamBackpressure } from '../../../../src/node/log/stream-backpressure.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import { PORT, receiverOf } from '../../../support/log-world.ts'
 import { World } from '../../../support/world.ts'
@@ -31,10 +31,10 @@ for (const end of ENDS) {
     await lyre.start()
     await world.advance(1_000)
 
-    const pacer = Pacer.of(lyre) as Pacer
+    const backpressure = StreamBackpressure.of(lyre) as StreamBackpressure
     const addLines = () => {
       for (let count = 0; count < LINE_COUNT; count++) {
-        pacer.add({ chars: 1, log: () => lyre.log('info', 'x') })
+        backpressure.add({ chars: 1, log: () => lyre.log('info', 'x') })
       }
     }
 
