@@ -18,7 +18,8 @@ export interface CallTarget {
 /** Splits `lamp.set`. Names of services may contain dots. @throws UsageError if a part is missing. */
 export function parseTarget(text: string): CallTarget {
   const dot = text.lastIndexOf('.')
-  const [service, method] = [text.slice(0, Math.max(0, dot)), text.slice(dot + 1)]
+  const service = text.slice(0, Math.max(0, dot))
+  const method = text.slice(dot + 1)
   if (isName(service) && isName(method)) return { service, method }
   throw new UsageError('name the method with its service, such as lamp.set')
 }

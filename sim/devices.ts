@@ -94,7 +94,8 @@ export async function createDevices(
       if (machine !== name) appoint(owner, recovery, id, roles.includes(OWNER))
       pairs.set(machine, pair)
 
-      const [there, path] = [machineOf(machine), devicePathOf(KEY_PATH)]
+      const there = machineOf(machine)
+      const path = devicePathOf(KEY_PATH)
       const { network, entries } = owner.list
       writeKeyFile(there.storage, KEY_PATH, networkKey)
       new OwnDevice(there, path, pair, network).folder.write(entries.values())

@@ -18,7 +18,8 @@ export async function waitForDelivery(
 ): Promise<{ readonly confirmed: number; readonly lost: number; readonly missing: boolean }> {
   // Track only the recipients, because the node also sends to other peers, such as replies to `lyre status`.
   const awaited = new Set(recipients.map(({ uuid }) => uuid))
-  let [confirmed, lost] = [0, 0]
+  let confirmed = 0
+  let lost = 0
   const isOpen = ({ uuid, waiting, unconfirmed }: Diagnostics['peers'][number]): boolean =>
     awaited.has(uuid) && waiting + unconfirmed > 0
 

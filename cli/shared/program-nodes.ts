@@ -22,7 +22,8 @@ export function vanishedBeside(
   now: readonly Peer[],
 ): Peer[] {
   const addresses = [addressOf(updater)]
-  const [former, present] = [programsAt(before, addresses), programsAt(now, addresses)]
+  const former = programsAt(before, addresses)
+  const present = programsAt(now, addresses)
   if (present.length >= former.length) return []
   return former.filter(({ name }) => !present.some((peer) => peer.name === name))
 }

@@ -22,7 +22,8 @@ export function hasMatch(pattern: string): boolean {
 }
 
 function expand(pattern: string): string[] {
-  const [folder, last] = [dirname(pattern), basename(pattern)]
+  const folder = dirname(pattern)
+  const last = basename(pattern)
   if (!WILDCARD.test(pattern) || folder === pattern || existsSync(pattern)) return [pattern]
   return expand(folder).flatMap((parent) => {
     const names = WILDCARD.test(last) ? namesIn(parent, last) : [last]
@@ -48,15 +49,20 @@ function namesIn(folder: string, pattern: string): string[] {
 /** Glob matching that backtracks only to the last star. A regular expression could take exponential time for many stars. */
 function matches(name: string, pattern: string): boolean {
   const split = (text: string) => [...(process.platform === 'win32' ? text.toLowerCase() : text)]
-  const [text, wanted] = [split(name), split(pattern)]
+  const text = split(name)
+  const wanted = split(pattern)
   let star: { readonly next: number; end: number } | undefined
   let next = 0
   for (let index = 0; index < text.length; ) {
     if (wanted[next] === '*') star = { next: ++next, end: index }
-    else if (wanted[next] === '?' || wanted[next] === text[index])
-      [index, next] = [index + 1, next + 1]
-    else if (star === undefined) return false
-    else [index, next] = [++star.end, star.next]
+    else if (wanted[next] === '?' || wanted[next] === text[index]) {
+      index = index + 1
+      next = next + 1
+    } else if (star === undefined) return false
+    else {
+      index = ++star.end
+      next = star.next
+    }
   }
   return wanted.slice(next).every((character) => character === '*')
 }

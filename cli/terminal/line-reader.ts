@@ -81,7 +81,8 @@ export async function* readByteLines(
     const lines: (Uint8Array | BadBytes)[] = []
     // Skip the LF of a CRLF that is split across two chunks.
     let start = isReturned && chunk[0] === LINE_FEED ? 1 : 0
-    let [feed, carriageReturn] = [-1, -1]
+    let feed = -1
+    let carriageReturn = -1
 
     for (;;) {
       // Search for the next LF or CR only after passing the previous match, so that no byte is scanned twice.

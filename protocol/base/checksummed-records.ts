@@ -61,7 +61,8 @@ export function* recordsIn(
 function bodyAt(file: string, offset: number, bytes: Uint8Array): Uint8Array | undefined {
   const reader = new Reader(bytes, 'storage.md 2.1')
   if (MARKER.some((octet) => octet !== reader.u8())) return undefined
-  const [length, checksum] = [reader.u32(), reader.u32()]
+  const length = reader.u32()
+  const checksum = reader.u32()
   if (length > reader.left) return undefined
   const body = reader.bytes(length)
   return checksumOf(file, offset, body) === checksum ? body : undefined

@@ -166,10 +166,15 @@ export class DeviceMechanism implements Mechanism {
 
     const fields = proof.subarray(0, Math.max(0, proof.length - SIGNATURE_BYTES))
     const reader = new Reader(fields, RULE)
-    const [network, key] = [toHex(reader.bytes(ID_BYTES)), reader.bytes(ID_BYTES)]
-    const [salt, number] = [reader.bytes(SALT_BYTES), reader.u8()]
-    const [boot, hash] = [toHex(reader.bytes(BOOT_BYTES)), toHex(reader.bytes(ID_BYTES))]
-    const [id, via, isInDoubt] = [toHex(key), VIAS[number - 1], reader.u8() !== 0]
+    const network = toHex(reader.bytes(ID_BYTES))
+    const key = reader.bytes(ID_BYTES)
+    const salt = reader.bytes(SALT_BYTES)
+    const number = reader.u8()
+    const boot = toHex(reader.bytes(BOOT_BYTES))
+    const hash = toHex(reader.bytes(ID_BYTES))
+    const id = toHex(key)
+    const via = VIAS[number - 1]
+    const isInDoubt = reader.u8() !== 0
 
     const signed = this.#signedOf(side === 'client' ? 'server' : 'client', fields)
     const isSigned = prover.networkSignatures

@@ -194,13 +194,17 @@ function readStatement(reader: Reader): Statement {
   const type = TYPES[reader.u8() - 1]
   switch (type) {
     case 'base': {
-      const [generation, isEnforced] = [reader.u32(), reader.u8() !== 0]
+      const generation = reader.u32()
+      const isEnforced = reader.u8() !== 0
       return { type, generation, isEnforced, owners: list(readKey), kept: list(readId) }
     }
 
     case 'grant': {
-      const [device, name, invitation] = [readKey(reader), readName(reader), reader.text1()]
-      const [roles, nodes] = [list(readName), list(readName)]
+      const device = readKey(reader)
+      const name = readName(reader)
+      const invitation = reader.text1()
+      const roles = list(readName)
+      const nodes = list(readName)
       return { type, device, name, invitation, roles, nodes, replaces: list(readId) }
     }
 

@@ -47,7 +47,8 @@ export function encodeListNews(news: ListNews): Uint8Array {
 /** @returns undefined for other messages. @throws WireError */
 export function decodeListNews(message: Uint8Array): ListNews | undefined {
   const reader = new Reader(message, RULE)
-  const [kind, isFinal] = [reader.u8(), reader.u8() !== 0]
+  const kind = reader.u8()
+  const isFinal = reader.u8() !== 0
   if (kind === ASK) return { type: 'ask' }
   if (kind !== HASH) return undefined
   return { type: 'hash', hash: toHex(reader.bytes(ID_BYTES)), isSaved: reader.u8() !== 0, isFinal }
@@ -88,7 +89,8 @@ export class ListExchange {
   /** Ignores kinds of messages that it does not know. @throws WireError; the exchange cannot be used after that. */
   handleMessage(message: Uint8Array): void {
     const reader = new Reader(message, RULE)
-    const [kind, isLast] = [reader.u8(), reader.u8() !== 0]
+    const kind = reader.u8()
+    const isLast = reader.u8() !== 0
     if (kind === IDS) this.#handleIds(reader, isLast)
     else if (kind === ENTRIES) this.#handleEntries(reader.rest(), isLast)
     else if (kind === PIECE) this.#handlePiece(reader.rest(), isLast)

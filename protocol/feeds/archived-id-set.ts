@@ -74,7 +74,8 @@ export class SavedIds {
 
   #seal(): void {
     const epochs = new BigUint64Array(this.#recentCount)
-    const [firsts, lasts] = [new Float64Array(epochs.length), new Float64Array(epochs.length)]
+    const firsts = new Float64Array(epochs.length)
+    const lasts = new Float64Array(epochs.length)
     const files = new Uint32Array(epochs.length)
     let index = 0
     for (const key of BigUint64Array.from(this.#recent.keys()).sort()) {
@@ -93,7 +94,7 @@ export class SavedIds {
 
 /** The number of the file that contains an entry, found by binary search. 0 if the entry is not in this block. */
 function fileIn({ epochs, firsts, lasts, files }: Block, key: bigint, number: number): number {
-  for (let [low, high] = [0, epochs.length]; low < high; ) {
+  for (let low = 0, high = epochs.length; low < high; ) {
     const middle = (low + high) >>> 1
     const epoch = epochs[middle] as bigint
     if (epoch < key || (epoch === key && (lasts[middle] as number) < number)) low = middle + 1

@@ -143,9 +143,15 @@ export type FeedMessage = Hello | Have | Want | Answer | Done | Query | Handled
 
 const TYPES = ['hello', 'have', 'want', 'batch', 'done', 'query', 'handled'] as const
 const KEEPERS_MAX = 1_024
-const [IS_JSON, HAS_TO, EXPIRES] = [1, 2, 4]
-const [IS_EXACT, BEGINS, HAS_PARENT] = [1, 2, 4]
-const [IS_TRANSIENT, IS_FORGOTTEN, HAS_FOLDER] = [1, 2, 4]
+const IS_JSON = 1
+const HAS_TO = 2
+const EXPIRES = 4
+const IS_EXACT = 1
+const BEGINS = 2
+const HAS_PARENT = 4
+const IS_TRANSIENT = 1
+const IS_FORGOTTEN = 2
+const HAS_FOLDER = 4
 
 /** Encodes a message. */
 export function encodeFeedMessage(message: FeedMessage): Uint8Array {
@@ -214,7 +220,8 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
   switch (type) {
     case 'hello': {
       const roles = reader.u8()
-      const [isReader, isKeeper] = [(roles & 1) > 0, (roles & 2) > 0]
+      const isReader = (roles & 1) > 0
+      const isKeeper = (roles & 2) > 0
       const hello = { type, isReader, isKeeper, partBytesMax: readNumber(reader) }
       return {
         ...hello,
@@ -229,14 +236,18 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
     }
 
     case 'want': {
-      const [isKeeper, log] = [reader.u8() > 0, readName(reader)]
-      const [id, from, credit] = [readNumber(reader), readNumber(reader), readNumber(reader)]
+      const isKeeper = reader.u8() > 0
+      const log = readName(reader)
+      const id = readNumber(reader)
+      const from = readNumber(reader)
+      const credit = readNumber(reader)
       const want = { type, isKeeper, log, id, from, credit }
       return reader.left > 0 ? { ...want, held: readRanges(reader) } : want
     }
 
     case 'batch': {
-      const [id, heldMs] = [readNumber(reader), readNumber(reader)]
+      const id = readNumber(reader)
+      const heldMs = readNumber(reader)
       const [epochRange] = readEpochRanges(reader, 0)
       return { type, id, heldMs, epochRange, batches: readWriters(reader, readBatches(reader)) }
     }
@@ -271,7 +282,8 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
 /** Truncates batches to the byte credit of a WANT, but keeps at least one entry (feeds.md 3.3). */
 export function withinCredit(batches: readonly Batch[], credit: number): Batch[] {
   const taken: Batch[] = []
-  let [bytes, count] = [0, 0]
+  let bytes = 0
+  let count = 0
   for (const batch of batches) {
     bytes += 64
     if (batch.writer !== taken.at(-1)?.writer) bytes += 3 * (batch.writer?.length ?? 0)
@@ -296,9 +308,14 @@ export function writeLog(writer: Writer, log: HeldLog): void {
 
 /** Reads a log in the format of HAVE. */
 export function readLog(reader: Reader): HeldLog {
-  const [id, origin, writer] = [readName(reader), readName(reader), readText(reader)]
-  const [isOwn, epochRanges] = [reader.u8() > 0, readEpochRanges(reader)]
-  const [ranges, deleted, lost] = [readRanges(reader), readRanges(reader), readRanges(reader)]
+  const id = readName(reader)
+  const origin = readName(reader)
+  const writer = readText(reader)
+  const isOwn = reader.u8() > 0
+  const epochRanges = readEpochRanges(reader)
+  const ranges = readRanges(reader)
+  const deleted = readRanges(reader)
+  const lost = readRanges(reader)
   return { id, origin, writer, isOwn, epochRanges, ranges, deleted, lost }
 }
 
@@ -310,7 +327,8 @@ export function writeAck(writer: Writer, { reader, name, origin, branchPositions
 
 /** Reads an acknowledgement in the format of DONE. */
 export function readAck(source: Reader): Ack {
-  const [reader, name] = [readText(source), readText(source)]
+  const reader = readText(source)
+  const name = readText(source)
   return { reader, name, origin: readName(source), branchPositions: readBranchPositions(source) }
 }
 

@@ -243,7 +243,8 @@ export class FetchScheduler {
       now - measuredAt > LATE_MS &&
       (request.kind === 'follow' || batches.some(isUrgent))
     if (source.wasLate || this.#deliveries.isFull) return
-    const [{ remote }, batch] = [source, batches[0] as Batch]
+    const { remote } = source
+    const batch = batches[0] as Batch
     const { origin } = remote.log
     if (this.#isPassing(origin) && !isOlder(batch, now, this.#options.startAt as number)) {
       // Earlier entries may also be newer than `startAt`, so stop fetching past holes and read in order.
@@ -346,7 +347,8 @@ export class FetchScheduler {
   /** A holder gets two fetches at a time, so that one that never answers cannot use up all request slots. */
   #hasCapacity(peer: Uuid, now: number): boolean {
     if (this.#deliveries.isFull) return false
-    let [all, there] = [0, 0]
+    let all = 0
+    let there = 0
     for (const source of this.#asked.values()) {
       if (source.request?.kind !== 'fetch' || !isAwaited(source, now)) continue
       all++

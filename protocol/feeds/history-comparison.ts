@@ -26,8 +26,9 @@ export function tipOf(epochRanges: readonly EpochRange[]): number {
 
 /** The highest number up to which two histories are known to agree, or 0. */
 export function sharedUpTo(one: readonly EpochRange[], other: readonly EpochRange[]): number {
-  for (let [i, j] = [one.length - 1, other.length - 1]; i >= 0 && j >= 0; ) {
-    const [mine, theirs] = [one[i] as EpochRange, other[j] as EpochRange]
+  for (let i = one.length - 1, j = other.length - 1; i >= 0 && j >= 0; ) {
+    const mine = one[i] as EpochRange
+    const theirs = other[j] as EpochRange
     if (mine.epoch === theirs.epoch) return Math.min(mine.last, theirs.last)
     if (mine.first > theirs.first) i--
     else j--
@@ -37,8 +38,9 @@ export function sharedUpTo(one: readonly EpochRange[], other: readonly EpochRang
 
 /** The highest number up to which two histories are not known to differ. It can be Infinity. */
 export function undisputedUpTo(one: readonly EpochRange[], other: readonly EpochRange[]): number {
-  for (let [i, j] = [0, 0]; i < one.length && j < other.length; ) {
-    const [mine, theirs] = [one[i] as EpochRange, other[j] as EpochRange]
+  for (let i = 0, j = 0; i < one.length && j < other.length; ) {
+    const mine = one[i] as EpochRange
+    const theirs = other[j] as EpochRange
     const first = Math.max(mine.first, theirs.first)
     if (mine.epoch !== theirs.epoch && first <= Math.min(mine.last, theirs.last)) return first - 1
     if (mine.last < theirs.last) i++
@@ -94,10 +96,8 @@ export function withEpochRanges(
   let all = epochRanges
   for (const epochRange of more) {
     const same = all.find(({ epoch }) => epoch === epochRange.epoch) ?? epochRange
-    const [first, last] = [
-      Math.min(same.first, epochRange.first),
-      Math.max(same.last, epochRange.last),
-    ]
+    const first = Math.min(same.first, epochRange.first)
+    const last = Math.max(same.last, epochRange.last)
     all = [
       ...all.filter((other) => other.last < first),
       { epoch: epochRange.epoch, first, last },

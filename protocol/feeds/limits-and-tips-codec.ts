@@ -61,7 +61,9 @@ export function encodeLimits({
 export function decodeLimits(bytes: Uint8Array): SavedLimits {
   const reader = readerOfState(bytes)
   const keepsUnread = reader.u8() > 0
-  const [bytesMax, keepMs, fullBytes] = [readNumber(reader), readNumber(reader), readNumber(reader)]
+  const bytesMax = readNumber(reader)
+  const keepMs = readNumber(reader)
+  const fullBytes = readNumber(reader)
   return { bytesMax, keepMs, keepsUnread, fullBytes }
 }
 
@@ -85,8 +87,11 @@ export function encodeTips({ own, copies }: SavedTips): Uint8Array {
 export function decodeTips(bytes: Uint8Array): SavedTips {
   const reader = readerOfState(bytes)
   const own = readList(reader, 1, () => {
-    const [id, origin, writer] = [readName(reader), readName(reader), readText(reader)]
-    const [since, first] = [readNumber(reader), readNumber(reader)]
+    const id = readName(reader)
+    const origin = readName(reader)
+    const writer = readText(reader)
+    const since = readNumber(reader)
+    const first = readNumber(reader)
     return { id, origin, writer, since, first, epochRanges: readEpochRanges(reader) }
   })
   const readCopy = () => ({ id: readName(reader), last: readNumber(reader) })

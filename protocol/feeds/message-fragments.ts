@@ -12,7 +12,8 @@ export const MESSAGE_BYTES_MAX = 512 * 1_024
 /** Every node accepts parts of this size. */
 export const PART_BYTES_MIN = 256
 
-const [IS_FIRST, IS_LAST] = [1, 2]
+const IS_FIRST = 1
+const IS_LAST = 2
 
 /** The frames of a message, with at most `bytesMax` of its bytes in each. */
 export function splitMessage(message: Uint8Array, bytesMax: number): Uint8Array[] {

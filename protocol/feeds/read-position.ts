@@ -25,8 +25,10 @@ const SHORT_EPOCH_RANGES = 8
 const SAFE_EPOCH_RANGES = 16
 /** Once a position has this many passed ranges, the lowest may be a merged range that includes handled entries (feeds.md 4.7). */
 const PASSED_MAX = 64
-/** SLICE: how many passed ranges are split off into an extra branch position at once. SLICES_MAX: the most such slices per origin. */
-const [SLICE, SLICES_MAX] = [PASSED_MAX - 1, 16]
+/** How many passed ranges are split off into an extra branch position at once. */
+const SLICE = PASSED_MAX - 1
+/** The most such slices per origin. */
+const SLICES_MAX = 16
 
 type OpenBranchPosition = { -readonly [Field in keyof BranchPosition]: BranchPosition[Field] }
 

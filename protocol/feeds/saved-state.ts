@@ -33,7 +33,10 @@ import type { SavedAge } from './position-age.ts'
 const VERSION = 1
 const RULE = 'feeds.md 8.1'
 const ITEMS_MAX = 65_536
-const [HAS_START, IS_FORGOTTEN, HAS_TRANSIENT, HAS_COUNTS] = [1, 2, 4, 8]
+const HAS_START = 1
+const IS_FORGOTTEN = 2
+const HAS_TRANSIENT = 4
+const HAS_COUNTS = 8
 const HAS_AGE = 16
 
 /** The read position of a state folder under one node name. */
@@ -138,7 +141,8 @@ function writePart(writer: Writer, { name, skipped, origins }: SavedPart): void 
 }
 
 function readPart(reader: Reader): SavedPart {
-  const [name, hasSkipped] = [readText(reader), reader.u8() > 0]
+  const name = readText(reader)
+  const hasSkipped = reader.u8() > 0
   const origins = readList(
     reader,
     ITEMS_MAX,

@@ -82,7 +82,9 @@ export function decodeBody(body: Uint8Array): Header | StoredBatch | undefined {
   const reader = new Reader(body, RULE)
   try {
     const kind = reader.u8()
-    const [origin, writer, stamp] = [readName(reader), reader.text1(), readStamp(reader)]
+    const origin = readName(reader)
+    const writer = reader.text1()
+    const stamp = readStamp(reader)
     if (kind === BATCH) return { origin, writer, stamp, batch: readBatch(reader) }
     if (kind !== HEADER) return undefined
     const since = reader.u64()
@@ -100,7 +102,9 @@ export function decodeBody(body: Uint8Array): Header | StoredBatch | undefined {
 function readBatch(reader: Reader): Batch {
   const flags = reader.u8()
   const parent = flags & HAS_PARENT ? readName(reader) : undefined
-  const [epoch, epochFirst, first] = [readName(reader), reader.u64(), reader.u64()]
+  const epoch = readName(reader)
+  const epochFirst = reader.u64()
+  const first = reader.u64()
   const writtenAt = reader.u64()
   const age = { ms: reader.u64(), isExact: (flags & IS_EXACT) !== 0 }
   const entries: Entry[] = []

@@ -40,7 +40,8 @@ export function fits(text: string, bytesMax: number): boolean {
 export function sortOutPlain<File extends { readonly name: string }>(
   files: readonly File[],
 ): { readonly plain: File[]; readonly others: File[] } {
-  const [plain, others]: [File[], File[]] = [[], []]
+  const plain: File[] = []
+  const others: File[] = []
   const places = new Set<string>()
   const folders = new Set([''])
   for (const file of files) {

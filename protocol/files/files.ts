@@ -352,7 +352,8 @@ export function readOffer(announced: unknown): OfferValue | undefined {
   const offer = readOpenOffer(value)
   if (offer === undefined) return undefined
   const given: Partial<Record<'replaces' | 'release' | 'turn' | 'signed', unknown>> = Object(value)
-  const [replaces, release] = [readAncestry(given.replaces), readRelease(given.release)]
+  const replaces = readAncestry(given.replaces)
+  const release = readRelease(given.release)
   // Ignore a hidden offer without a valid release: it may be in a stage that only a later Lyre knows.
   if (release === undefined && value !== announced) return undefined
   const isTurn = offer.source && release !== undefined && Array.isArray(given.turn)

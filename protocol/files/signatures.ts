@@ -68,10 +68,13 @@ export function readProof(value: unknown): Proof | undefined {
 /** @returns undefined if the value is not a well-formed `signed` field (signatures.md 2.1). */
 export function readSigned(value: unknown): SignedFacts | undefined {
   const given: Partial<Record<keyof SignedFacts, unknown>> = Object(value)
-  const [proof, replaces, { from }] = [readProof(value), readAncestry(given.replaces), given]
+  const proof = readProof(value)
+  const replaces = readAncestry(given.replaces)
+  const { from } = given
   if (proof === undefined || replaces === undefined) return undefined
   if (typeof from !== 'string' || from.length > FROM_LENGTH_MAX) return undefined
-  const [stage, reason] = [readStage(given.stage), readReason(given.reason)]
+  const stage = readStage(given.stage)
+  const reason = readReason(given.reason)
   return { ...proof, from, replaces, ...(stage && { stage }), ...(reason && { reason }) }
 }
 

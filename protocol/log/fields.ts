@@ -121,7 +121,8 @@ function frameBytesOf({ contents }: Branch, index: number): number {
 function fitString(text: string, bytesMax: number): string {
   // Do not cut between the halves of a surrogate pair.
   const cutAt = (length: number) => text.slice(0, length).replace(/[\ud800-\udbff]$/, '') + ELLIPSIS
-  let [low, high] = [0, Math.min(text.length, bytesMax)]
+  let low = 0
+  let high = Math.min(text.length, bytesMax)
   while (low < high) {
     const middle = (low + high + 1) >> 1
     if (bytesOf(cutAt(middle)) <= bytesMax) low = middle
@@ -165,7 +166,8 @@ function chooseEntries(branch: Branch, budget: Size): Size[] {
     const size = measure(part)
     const frameBytes = frameBytesOf(branch, index)
     const markers = index + 1 < count ? 1 : 0
-    const [valuesMax, bytesMax] = [budget.values - markers, budget.bytes - markers * MARKER_BYTES]
+    const valuesMax = budget.values - markers
+    const bytesMax = budget.bytes - markers * MARKER_BYTES
     leastBytes += frameBytes + (size.values > 1 ? MARKER_BYTES : Math.min(size.bytes, MARKER_BYTES))
     whole.values += size.values
     whole.bytes += frameBytes + size.bytes

@@ -78,7 +78,8 @@ const PAUSE_MS = 50
  * A confirmation takes as much WiFi airtime as a small batch, so a small batch asks for one only after ASK_MS. If no batch follows, an
  * empty one asks after ASK_MS_MAX.
  */
-const [ASK_MS, ASK_MS_MAX] = [500, 750]
+const ASK_MS = 500
+const ASK_MS_MAX = 750
 /** Batches with errors bypass the window until this many bytes of them are in flight. */
 const RUSHED_BYTES_MAX = 114_688
 /** Other pending records are sent along with an error, until the window is exceeded by this much. */
@@ -395,7 +396,10 @@ export class LogCourier {
     const bytes = outgoing.message.length
     reader.window.add({ number, positions, bytes, at: now, isRushed })
     reader.unaskedBytes = asks ? 0 : reader.unaskedBytes + bytes
-    if (asks) [reader.number, reader.askedAt] = [number, now]
+    if (asks) {
+      reader.number = number
+      reader.askedAt = now
+    }
     reader.hasMet ||= isOwn
     reader.pausedUntil = isFull || !isOwn ? -NEVER : now + PAUSE_MS
 

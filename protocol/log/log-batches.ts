@@ -65,8 +65,11 @@ export interface LogBatch {
 export type LogMessage = LogSubscription | LogBatch | { readonly type: 'offer' }
 
 const RULE = 'log.md 7.1'
-const [SUBSCRIPTION, BATCH, OFFER] = [1, 2, 3]
-const [RECORD, GAP] = [1, 2]
+const SUBSCRIPTION = 1
+const BATCH = 2
+const OFFER = 3
+const RECORD = 1
+const GAP = 2
 /** The end of the year 9999. */
 const MS_MAX = 253_402_300_799_999
 /** The byte offset of the level in a record (log.md 2.4). */
@@ -103,23 +106,36 @@ export function decodeLogMessage(bytes: Uint8Array): LogMessage | undefined {
   const kind = from.u8()
   if (kind === OFFER) return { type: 'offer' }
   if (kind === SUBSCRIPTION) {
-    const [reader, level, keeps, bytesMax] = [from.u32(), from.u8(), from.u8() !== 0, from.u64()]
-    const [timeMs, confirmed, kept] = [msFrom(from), from.u32(), from.u32()]
+    const reader = from.u32()
+    const level = from.u8()
+    const keeps = from.u8() !== 0
+    const bytesMax = from.u64()
+    const timeMs = msFrom(from)
+    const confirmed = from.u32()
+    const kept = from.u32()
     return { type: 'subscription', reader, level, keeps, bytesMax, timeMs, confirmed, kept }
   }
   if (kind !== BATCH) return undefined
-  const [reader, number, sentAt, timeMs] = [from.u32(), from.u32(), msFrom(from), msFrom(from)]
-  const [node, epoch] = [bytesToUuid(from.bytes(16)), from.u64()]
-  const [ageMs, name] = [msFrom(from), from.text1()]
+  const reader = from.u32()
+  const number = from.u32()
+  const sentAt = msFrom(from)
+  const timeMs = msFrom(from)
+  const node = bytesToUuid(from.bytes(16))
+  const epoch = from.u64()
+  const ageMs = msFrom(from)
+  const name = from.text1()
   const entries: BatchEntry[] = []
   while (from.left > 0) entries.push(entryFrom(from))
   return { type: 'batch', reader, number, sentAt, timeMs, node, epoch, ageMs, name, entries }
 }
 
 function entryFrom(from: Reader): BatchEntry {
-  const [kind, ageMs] = [from.u8(), msFrom(from)]
+  const kind = from.u8()
+  const ageMs = msFrom(from)
   if (kind === RECORD) return { type: 'record', ageMs, octets: from.bytes(from.u32()) }
-  const [level, sequence, count] = [from.u8(), from.u64(), from.u64()]
+  const level = from.u8()
+  const sequence = from.u64()
+  const count = from.u64()
   const isSound = Math.min(level, sequence, count) > 0 && Number.isSafeInteger(sequence + count)
   if (kind !== GAP || !isSound) throw new WireError(RULE, 'an entry that is neither record nor gap')
   return { type: 'gap', ageMs, level, sequence, count }

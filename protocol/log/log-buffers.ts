@@ -325,10 +325,8 @@ export class OwnRun implements LogRun {
 function search(levelBuffer: LevelBuffer<OwnRecord>, place: number): OwnRecord | undefined {
   const newest = levelBuffer.get(levelBuffer.last)
   if (newest === undefined || newest.place < place) return undefined
-  let [low, high] = [
-    Math.max(levelBuffer.first, levelBuffer.last - (newest.place - place)),
-    levelBuffer.last,
-  ]
+  let low = Math.max(levelBuffer.first, levelBuffer.last - (newest.place - place))
+  let high = levelBuffer.last
   while (low < high) {
     const middle = Math.floor((low + high) / 2)
     if ((levelBuffer.get(middle) as OwnRecord).place < place) low = middle + 1

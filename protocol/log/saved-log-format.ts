@@ -43,7 +43,8 @@ interface SavedRecord extends Pick<LogRecordV2, 'event' | 'timeMs' | 'group' | '
 /** The file stays small, because a program in a crash loop writes it at each start. */
 const LIMITS = { recordsMax: 512, bytesMax: 131_072 }
 /** The first runs are kept as well as the last, because the first crash of a crash loop often has a different cause. */
-const [FIRST_RUNS_MAX, LAST_RUNS_MAX] = [8, 24]
+const FIRST_RUNS_MAX = 8
+const LAST_RUNS_MAX = 24
 /** Runs without errors or warnings have a separate quota, so that they never evict a crash. */
 const HEALTHY_RUNS_MAX = 8
 
@@ -88,7 +89,8 @@ function countsOf(first: DatedRun, runs: readonly DatedRun[]): DatedRun {
   const levelBuffers = new Map<number, LevelBuffer>()
   for (const [level, levelBuffer] of runs.flatMap((run) => [...run.levelBuffers])) {
     // Merging loses the sequence numbers by which a collector detects duplicates, so leave out records that it has received.
-    const [last, safe] = [levelBuffer.last, Math.max(levelBuffer.safe, levelBuffer.given)]
+    const last = levelBuffer.last
+    const safe = Math.max(levelBuffer.safe, levelBuffer.given)
     const before = levelBuffers.get(level)
     const counts = { count: (before?.last ?? safe) + last - safe, safe: before?.safe ?? safe }
     const seen = (before?.seen ?? safe) + Math.max(0, levelBuffer.seen - safe)

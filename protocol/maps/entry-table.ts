@@ -126,7 +126,8 @@ export class EntryTable {
     if (isShown && present.id !== entry.id && !this.#replaces(present, entry))
       this.overtaken.add(entry.key)
     const { deletes, writes, run, seen } = headOf(entry)
-    const [floor, before] = [{ deletes, writes, run, seen }, this.#floors.get(entry.key)]
+    const floor = { deletes, writes, run, seen }
+    const before = this.#floors.get(entry.key)
     if (2 * deletes > DELETES_MAX || 2 * writes > Number.MAX_SAFE_INTEGER) return
     if (before === undefined && this.#floors.size >= MERGE_FACTOR * KEYS_MAX) return
     if (isAhead(floor, before)) this.#floors.set(entry.key, floor)

@@ -186,14 +186,16 @@ export function readEntry(hash: Hash, bytes: Uint8Array, reader: Reader, since: 
 
 /** Whether an entry wins against another one of its key. */
 export function outranks(entry: Entry, other: Entry): boolean {
-  const [one, two] = [headOf(entry), headOf(other)]
+  const one = headOf(entry)
+  const two = headOf(other)
   const lead = one.deletes - two.deletes || one.writes - two.writes || one.writtenAt - two.writtenAt
   return lead === 0 ? entry.id > other.id : lead > 0
 }
 
 /** Whether the writer of `entry` had seen `other`. Undefined if its `seen` list is too short to show that. */
 export function hasSeen(entry: Entry, other: Entry): boolean | undefined {
-  const [{ run, writes, seen }, earlier] = [headOf(entry), headOf(other)]
+  const { run, writes, seen } = headOf(entry)
+  const earlier = headOf(other)
   const listed = [{ run, writes }, ...seen].find((write) => write.run === earlier.run)
   if (listed !== undefined) return listed.writes >= earlier.writes
   const isCutOff = seen.length === SEEN_MAX && seen.every((write) => write.writes > earlier.writes)
@@ -205,8 +207,12 @@ function fitsKey(key: string): boolean {
 }
 
 function readHead(reader: Reader): Head {
-  const [deletes, writes, run] = [reader.u32(), reader.u64(), toHex(reader.bytes(RUN_BYTES))]
-  const [writtenAt, expiresMs, writer] = [reader.u64(), reader.u64(), reader.text1()]
+  const deletes = reader.u32()
+  const writes = reader.u64()
+  const run = toHex(reader.bytes(RUN_BYTES))
+  const writtenAt = reader.u64()
+  const expiresMs = reader.u64()
+  const writer = reader.text1()
   const count = reader.u8()
   if (count > SEEN_MAX) throw new WireError(RULE, `an entry lists ${count} runs`)
   const seen: Write[] = []

@@ -91,7 +91,8 @@ export function encodeBatch(
   { bootId, uptimeMs, now }: Reading,
   entries: Iterable<Entry>,
 ): Uint8Array {
-  const [records, body] = [new Writer(), new Writer()]
+  const records = new Writer()
+  const body = new Writer()
   const add = () => {
     writeRecord(records, file, offset + records.size, body.octets.subarray(0, body.size))
     body.clear()

@@ -39,7 +39,10 @@ const RULE = 'maps.md 4.1'
 const TAG_BYTES = 4
 const REASON_BYTES_MAX = 255
 /** The bits of a STATE. */
-const [HOLDER, OPEN, REPLY, CHECKS] = [1, 2, 4, 8]
+const HOLDER = 1
+const OPEN = 2
+const REPLY = 4
+const CHECKS = 8
 const TYPES = [
   'state',
   'push',
@@ -246,7 +249,8 @@ function readMessage(type: MapMessage['type'], reader: Reader, entries: () => En
     }
 
     case 'compare': {
-      const [isStranded, level] = [reader.u8() > 0, reader.u8()]
+      const isStranded = reader.u8() > 0
+      const level = reader.u8()
       const indexes = asked(reader, () => reader.u16())
       if (level > LEAF_LEVEL || indexes.some((index) => index >= BRANCHES ** level)) {
         throw new WireError(RULE, 'a branch that the tree does not have')
@@ -257,7 +261,8 @@ function readMessage(type: MapMessage['type'], reader: Reader, entries: () => En
 }
 
 function readProposal(reader: Reader): Proposal {
-  const [key, data] = [reader.text1(), reader.bytes(reader.u32())]
+  const key = reader.text1()
+  const data = reader.bytes(reader.u32())
   if (data.length > 1 + VALUE_BYTES_MAX) throw new WireError(RULE, 'a value is too large')
   decodeValue(data)
   return { key, data }

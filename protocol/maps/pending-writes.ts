@@ -72,7 +72,8 @@ export class PendingWrites {
 
   /** The latest pending write to a key, unless the entry in the table outranks it. */
   pendingOf(key: string): Entry | undefined {
-    const [present, latest] = [this.#table.get(key), this.#latest.get(key)]
+    const present = this.#table.get(key)
+    const latest = this.#latest.get(key)
     return latest && (present === undefined || outranks(latest, present)) ? latest : undefined
   }
 
@@ -86,7 +87,8 @@ export class PendingWrites {
 
   /** The counters that a new write inherits: the highest known for its key, here or at a peer. Undefined if a counter would overflow. */
   #countersOf(key: string, basis: Entry | undefined): Omit<Counters, 'run'> | undefined {
-    const [own, floor] = [basis && headOf(basis), this.#table.floorOf(key)]
+    const own = basis && headOf(basis)
+    const floor = this.#table.floorOf(key)
     const highest = floor && isAhead(floor, own) ? floor : own
     if (highest === undefined) return FIRST
     const { deletes, writes, run, seen } = highest

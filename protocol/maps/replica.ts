@@ -517,7 +517,8 @@ export class Replica {
   }
 
   #sendState(peer: PeerSyncState, isReply = false): void {
-    const [{ root }, isOpen] = [this.#table.allowed, this.#isOpen]
+    const { root } = this.#table.allowed
+    const isOpen = this.#isOpen
     const { isHolder } = this.#options
     const stranded = isHolder ? this.#table.stranded.root : EMPTY
     peer.isMissed = false

@@ -127,7 +127,8 @@ export function isFilter(filter: string): boolean {
 /** Whether a subscription to `filter` gets the messages of `topic`. */
 export function matches(filter: string, topic: string): boolean {
   if (topic.startsWith('$') && !filter.startsWith('$')) return false
-  const [wanted, levels] = [filter.split('/'), topic.split('/')]
+  const wanted = filter.split('/')
+  const levels = topic.split('/')
   for (const [index, level] of wanted.entries()) {
     if (level === '#') return true
     if (index >= levels.length || (level !== '+' && level !== levels[index])) return false

@@ -20,7 +20,8 @@ const SPACING_MS = 25
 /** Multiplicative decrease: a late answer shrinks the window by this factor. */
 const DECREASE_FACTOR = 0.7
 /** A round trip is late if it exceeds the base delay by GROWTH_MS, and is also longer than HARMLESS_MS. */
-const [GROWTH_MS, HARMLESS_MS] = [50, 125]
+const GROWTH_MS = 50
+const HARMLESS_MS = 125
 /** TCP retransmits its SYN after this time, so a longer round trip is never taken as the path's base delay. */
 const BASE_DELAY_MS_MAX = 1_000
 /** An answer that takes this much longer than recent answers is taken as a sign of packet loss. */
@@ -35,7 +36,8 @@ const LATE_COUNT_MAX = 6
 /** After this time without an attempt, the base delay is forgotten, because the network may have changed. */
 const MEMORY_MS = 5_000
 /** Until a first dial is answered or times out, the delay is guessed as this much per known node, up to the maximum. */
-const [GUESS_MS_PER_NODE, GUESS_MS_MAX] = [10, 1_000]
+const GUESS_MS_PER_NODE = 10
+const GUESS_MS_MAX = 1_000
 
 /** Describes one kind of attempt: a dial or a PING. */
 export interface Attempt {
@@ -113,7 +115,8 @@ export class CongestionControl {
   }
 
   handleAnswer(beganAt: number, now: number): void {
-    const [ms, windowSize] = [now - beganAt, this.#effectiveWindow]
+    const ms = now - beganAt
+    const windowSize = this.#effectiveWindow
     const wasFull = this.#beganAts.length >= windowSize
     const isOldest = !this.#beganAts.some((at) => at < beganAt && now - at < this.#patienceMs)
     this.#remove(beganAt, now)
@@ -170,7 +173,8 @@ export class CongestionControl {
     this.#lastMs = [...this.#lastMs.slice(-2), ms]
     const sorted = this.#lastMs.toSorted((one, other) => one - other)
     const { roundTripCount } = this.#attempt
-    const [shortestMs = ms, medianMs = ms] = [sorted[0], sorted[sorted.length >> 1]]
+    const shortestMs = sorted[0] ?? ms
+    const medianMs = sorted[sorted.length >> 1] ?? ms
     const isLoss = ms - shortestMs >= LOSS_MS
     if (this.#lateCount >= LATE_COUNT_MAX) this.#leastMs = shortestMs
     // Use the median, so that one nearby peer does not make the answers of all distant peers look late.

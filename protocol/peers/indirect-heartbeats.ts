@@ -27,7 +27,8 @@ export function callRolls(state: PeerMachineState): void {
   }
   if (unheardCount <= FEW_PEERS) return
   const peers = [...state.peers.values()].filter(keepsRoll)
-  const [intervalMs, stepMs] = [freshMs * INTERVAL_SHARE, sweepIntervalMs(options)]
+  const intervalMs = freshMs * INTERVAL_SHARE
+  const stepMs = sweepIntervalMs(options)
   const due = watchersAmong(state, peers)
     .filter((peer) => now - heartbeatLists.askedAt(peer) + 0.9 * stepMs > intervalMs)
     .sort((one, other) => (heartbeatLists.askedAt(one) <= heartbeatLists.askedAt(other) ? -1 : 1))

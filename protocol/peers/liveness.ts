@@ -20,7 +20,8 @@ const QUIET_SHARE = 0.6
 /** The fraction of the evasive timeout after which a connection without progress counts as stalled. */
 const STALL_SHARE = 0.8
 /** Bounds of the handshake timeout. The minimum lets the OS send three SYNs; beyond the maximum, it retransmits only rarely. */
-const [HANDSHAKE_MS_MIN, HANDSHAKE_MS_MAX] = [5_000, 15_000]
+const HANDSHAKE_MS_MIN = 5_000
+const HANDSHAKE_MS_MAX = 15_000
 
 /** How often to check all peers: often enough to ask each one before it becomes evasive. */
 export function sweepIntervalMs({ evasiveTimeoutMs }: SilenceTimeouts): number {

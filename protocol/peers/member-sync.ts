@@ -177,7 +177,8 @@ export class Sync {
 
   /** Asks witnesses for their member lists, and advances the barriers of witnesses and members. */
   #ask(): void {
-    const [barriers, listCollector] = [this.#barriers, this.#listCollector]
+    const barriers = this.#barriers
+    const listCollector = this.#listCollector
     const present = [...this.#state.peers.values()].filter((peer) => peer.present)
     const matters = (peer: PeerRecord): boolean =>
       listCollector.has(peer) ||

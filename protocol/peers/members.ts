@@ -62,8 +62,10 @@ export const LIST_BYTES_MAX = 262_144
 /** The index is the value on the wire. If two witnesses disagree, the standing with the higher index wins. */
 export const STANDINGS = ['unreachable', 'entering', 'evasive', 'outside', 'member'] as const
 
-const [QUESTION, LIST] = [1, 2]
-const [HAS_SEARCHED, IS_SETTLED] = [1, 2]
+const QUESTION = 1
+const LIST = 2
+const HAS_SEARCHED = 1
+const IS_SETTLED = 2
 const HAS_GUESTS = 4
 /** A flag in the same byte as the standing. */
 const IS_ANNOUNCED = 0x80
@@ -104,14 +106,16 @@ export function decodeMembers([bytes]: Frames): MemberQuestion | MemberList {
     throw new WireError('members.md 1.2', 'a message about members is empty or too large')
   }
   const reader = new Reader(bytes, 'members.md 1.2')
-  const [type, group] = [reader.u8(), reader.text1()]
+  const type = reader.u8()
+  const group = reader.text1()
   if (type === QUESTION) return { type: 'question', group, bytesMax: reader.u32() }
   if (type !== LIST) throw new WireError('members.md 1.2', `a message of type ${type}`)
   const flags = reader.u8()
   const ways = Array.from({ length: reader.u8() }, () => reader.text1())
   const members: Member[] = []
   for (let left = reader.u32(); left > 0; left--) members.push(readMember(reader))
-  const [hasSearched, isSettled] = [(flags & HAS_SEARCHED) !== 0, (flags & IS_SETTLED) !== 0]
+  const hasSearched = (flags & HAS_SEARCHED) !== 0
+  const isSettled = (flags & IS_SETTLED) !== 0
   const list: MemberList = { type: 'list', group, ways, hasSearched, isSettled, members }
   return (flags & HAS_GUESTS) === 0 ? list : { ...list, guests: readGuests(reader) }
 }
@@ -127,7 +131,8 @@ function readGuests(reader: Reader): Guest[] {
 function readMember(reader: Reader): Member {
   const uuid = bytesToUuid(reader.bytes(16))
   const byte = reader.u8()
-  const [standing, isAnnounced] = [STANDINGS[byte & ~IS_ANNOUNCED], (byte & IS_ANNOUNCED) !== 0]
+  const standing = STANDINGS[byte & ~IS_ANNOUNCED]
+  const isAnnounced = (byte & IS_ANNOUNCED) !== 0
   if (standing === undefined) throw new WireError('members.md 1.2', 'an unknown standing')
   if (!isLocated(standing)) return { uuid, standing, endpoint: '', name: '', isAnnounced }
   const endpoint = canonicalEndpoint(reader.text1()) ?? ''

@@ -161,16 +161,15 @@ export class Callee {
   /** Whether there is enough memory to parse a call. If not, answers the call with the error `busy`. */
   admit(uuid: Uuid, { id, memoryBytes }: CallHead): boolean {
     const caller = this.#callers.get(uuid)
-    const [max, takenBytes] = [this.#memoryBytesMax, caller?.memoryBytes ?? 0]
+    const max = this.#memoryBytesMax
+    const takenBytes = caller?.memoryBytes ?? 0
     const hasMemory = this.#memoryBytes < max && takenBytes < max / 2
     const isSmall = memoryBytes <= SMALL_CALL_BYTES || takenBytes + memoryBytes <= CALLER_BYTES_MIN
     const isKnown = caller?.calls.has(id) || caller?.remembered?.find(id) !== undefined
     if (hasMemory || isSmall || isKnown) return true
     // This is an error and not a refusal, because the caller would resend a refused call after later ones, out of order.
-    const [running, text] = [
-      this.#running,
-      'the peer has no memory for more calls, so this one has not run',
-    ]
+    const running = this.#running
+    const text = 'the peer has no memory for more calls, so this one has not run'
     this.#handlers.send(uuid, encodeCallMessage({ type: 'error', id, running, code: 'busy', text }))
     return false
   }

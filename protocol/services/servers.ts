@@ -111,7 +111,8 @@ export class Servers {
 
 function isBetter(one: ServerRecord, other: ServerRecord): boolean {
   if (one.isQuiet !== other.isQuiet) return !one.isQuiet
-  const [load, otherLoad] = [one.others + one.open, other.others + other.open]
+  const load = one.others + one.open
+  const otherLoad = other.others + other.open
   return load < otherLoad || (load === otherLoad && one.chosenAt < other.chosenAt)
 }
 

@@ -240,7 +240,8 @@ export class UpdateMachine<Offer> {
       } while (this.#delayOf(offer) !== undefined)
       yield { kind: 'fetching' }
     }
-    const [state, { id }] = [this.#context.state(), describe(offer).value]
+    const state = this.#context.state()
+    const { id } = describe(offer).value
     const failed = state.failed.filter(
       (one) => ![one.id, one.plainId].includes(id) && !isUnauthorized(known, state, one),
     )
@@ -290,7 +291,8 @@ export class UpdateMachine<Offer> {
     const { describe, hasPeers } = this.#context
     const wanted = this.#wanted
     if (wanted === undefined || this.#hasPublisher(offer)) return false
-    const [own, other] = [this.#valueOf(wanted), describe(offer)]
+    const own = this.#valueOf(wanted)
+    const other = describe(offer)
     if (describe(wanted).key === other.key || own.release?.stage === 'stopped') return false
     return this.#hasPublisher(wanted) || (hasPeers(wanted) && own.at > other.value.at)
   }

@@ -172,7 +172,8 @@ export class FrameWriter {
   /** Queues a command. @param head the name of the command, and the part of its data that never changes. */
   command(head: Uint8Array, data: Uint8Array): void {
     const size = head.length + data.length
-    const [commandBytes, position] = [this.#commandBytes, this.position]
+    const commandBytes = this.#commandBytes
+    const position = this.position
     if (size > 0xff) this.frame(COMMAND, concatenate([head, data]))
     else {
       this.#open(COMMAND, size)

@@ -181,7 +181,8 @@ export class Checker {
   #find(invariant: Finding['invariant'], about: Parameters<Report>[1]): void {
     if (this.findings.length >= FINDINGS_MAX) return
     const { expected, seen } = about
-    const [node, peer] = [about.node?.simulated, about.peer?.simulated]
+    const node = about.node?.simulated
+    const peer = about.peer?.simulated
     const nodes = [node, peer].filter((one) => one !== undefined)
     this.findings.push({
       invariant,

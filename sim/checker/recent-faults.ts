@@ -147,7 +147,8 @@ export class RecentFaults {
     since: number,
     ...except: readonly DisturbanceKind[]
   ): boolean {
-    const [one, two] = [node.machine, other.machine]
+    const one = node.machine
+    const two = other.machine
     const counts = (disturbance: Disturbance) => {
       const isShort = disturbance.until - disturbance.from < SHORT_MS
       return effectEndOf(disturbance) >= since && !(isShort && except.includes(disturbance.kind))
@@ -209,7 +210,8 @@ function pairOf(one: string, other: string): string {
 
 /** Whether a partition separates two machines. Unlisted machines form the second side if it lists only one, and otherwise reach all. */
 function isSplit({ names, sides }: PartitionDisturbance, one: string, other: string): boolean {
-  const [side, otherSide] = [sides.get(one), sides.get(other)]
+  const side = sides.get(one)
+  const otherSide = sides.get(other)
   if (names.length > 1 && (side === undefined || otherSide === undefined)) return false
   return side !== otherSide
 }

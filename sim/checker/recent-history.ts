@@ -134,7 +134,8 @@ function chainRecordOf(id: number, record: RecentRecord): ChainRecord {
 
 function jsonOf(id: number, record: RecentRecord): object {
   const { at, kind, node, peer, command, sequence, detail, cause } = record
-  const [one, other] = [nameOf(node), nameOf(peer)]
+  const one = nameOf(node)
+  const other = nameOf(peer)
   return {
     t: at,
     i: id,

@@ -255,7 +255,8 @@ export class SessionChecks {
       for (const group of groups) members.set(group, [...(members.get(group) ?? []), uuid])
     }
     const compare = (what: string, wanted: Iterable<string>, answered: Iterable<string>) => {
-      const [expected, seen] = [sorted(wanted), sorted(answered)]
+      const expected = sorted(wanted)
+      const seen = sorted(answered)
       if (expected !== seen) this.#report('I6', { node, expected: `${what} ${expected}`, seen })
     }
     const uuidsOf = (peers: readonly Peer[]) => peers.map(({ uuid }) => uuid)

@@ -498,7 +498,8 @@ class RunInProgress {
   }
 
   #ask(lyre: Lyre): void {
-    const [node, begunAt] = [this.#simulation.node(lyre), this.#simulation.now]
+    const node = this.#simulation.node(lyre)
+    const begunAt = this.#simulation.now
     lyre.synced().then(
       (synced) => this.#checker.handleSynced(node, synced, begunAt),
       // synced() rejects with a TimeoutError if the node stops.

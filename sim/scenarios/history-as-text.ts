@@ -83,7 +83,8 @@ export function firstDifference(
   other: readonly ScenarioRecord[],
 ): string | undefined {
   for (let index = 0; index < Math.max(one.length, other.length); index++) {
-    const [a, b] = [one[index], other[index]]
+    const a = one[index]
+    const b = other[index]
     if (a?.at === b?.at && a?.text === b?.text) continue
     return [`one run:   ${describe(a)}`, `the other: ${describe(b)}`].join('\n')
   }

@@ -75,7 +75,8 @@ export class CapacitySearch {
   }
 
   #grow(share: number): number {
-    const [before, last] = [this.#loads.at(-2), this.#loads.at(-1) as Load]
+    const before = this.#loads.at(-2)
+    const last = this.#loads.at(-1) as Load
     const growth = last.count <= SMALL_COUNT_MAX ? GROWTH.small : GROWTH.large
     const countMax = Math.min(growth * last.count, PLAYED_MAX)
     if (before === undefined || before.mean >= last.mean) return countMax

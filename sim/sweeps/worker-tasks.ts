@@ -112,7 +112,9 @@ function playWorkload(
   output: RunOutput,
   formatWire: ((event: WireEvent) => string) | undefined,
 ): Promise<AnyVerdict> {
-  const [trace, capture, log] = [output.to('trace'), output.to('capture'), output.to('log')]
+  const trace = output.to('trace')
+  const capture = output.to('capture')
+  const log = output.to('log')
   return run(
     (job as { readonly plan: Plan }).plan,
     {
@@ -131,7 +133,8 @@ async function playScenario(
   { job, untilMs }: Task,
   output: RunOutput,
 ): Promise<AnyVerdict> {
-  const [trace, printed] = [output.to('trace'), output.to('printed')]
+  const trace = output.to('trace')
+  const printed = output.to('printed')
   const probed =
     'plan' in job ? [] : await probeScenario(scenario, job.settings, output.watch().progress)
   return await runScenario(

@@ -310,7 +310,8 @@ export class HistoryRecorder {
     this.trace.add(this.#clock.nowUs, CONNECTION.delayed, about.connection, about.node.index)
     if (this.#connection.length === 0) return
     const { connection, node, other } = about
-    const [at, untilAt] = [this.#clock.now, untilUs / 1_000]
+    const at = this.#clock.now
+    const untilAt = untilUs / 1_000
     const record = {
       at,
       type: 'delayed',

@@ -70,7 +70,8 @@ function encode(envelope: Envelope): Uint8Array {
 }
 
 function decode(bytes: Uint8Array): Envelope | undefined {
-  const [body, sum] = [bytes.subarray(4), new Writer().u32(sumOf(bytes.subarray(4))).finish()]
+  const body = bytes.subarray(4)
+  const sum = new Writer().u32(sumOf(bytes.subarray(4))).finish()
   if (bytes.length < 4 || sum.some((octet, index) => octet !== bytes[index])) return undefined
   return JSON.parse(fromUtf8(body), (_, value) =>
     Array.isArray(value?.octets) ? Uint8Array.from(value.octets) : value,

@@ -351,7 +351,8 @@ export class SimulatedNetwork {
   >()
   readonly #blocked = new Set<OpenConnection>()
   readonly #fork = (path: Path, concern: string): Random => {
-    const [from, to] = [this.machines[path.from], this.machines[path.to]]
+    const from = this.machines[path.from]
+    const to = this.machines[path.to]
     return this.#random.fork(`${concern} from ${from?.name} to ${to?.name}`)
   }
   #link: PathSettings

@@ -625,10 +625,8 @@ export class TcpSocket implements ClockEntry, Stream {
     const { from, to } = this.#path
     if (network.isBlocked(to, from)) return true
     if (network.harmless) return false
-    const [here, there] = [
-      network.machines[from] as SimulatedMachine,
-      network.machines[to] as SimulatedMachine,
-    ]
+    const here = network.machines[from] as SimulatedMachine
+    const there = network.machines[to] as SimulatedMachine
     return network.path(there, here).faults.losesPacket(network.clock.nowUs)
   }
 }

@@ -262,7 +262,8 @@ export class AddressWatcher {
       this.#interfaces = this.#host.interfaces()
     } catch (error) {
       const count = (this.#unlisted?.count ?? 0) + 1
-      const [code, at] = [failureCodeOf(error), this.#host.clock.now()]
+      const code = failureCodeOf(error)
+      const at = this.#host.clock.now()
       this.#unlisted = { count, error: (error as Error).message, code, at }
     }
     return this.#interfaces

@@ -225,7 +225,9 @@ export class NodeAssembly
   }
 
   openLists(): Lists {
-    const [{ clock }, harmony, driver] = [this.host, this.harmony, this.driver]
+    const { clock } = this.host
+    const harmony = this.harmony
+    const driver = this.driver
     this.#lists ??= new Lists({
       clock,
       isStarted: () => this.#lyre.state === 'started',

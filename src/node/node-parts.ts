@@ -139,7 +139,8 @@ function createLog(
       addresses: (uuid) => harmony.addresses(uuid),
       status: () => {
         const { lost, dropped } = harmony.messages()
-        const [peers, evasive] = [harmony.peerCount(), harmony.quietCount()]
+        const peers = harmony.peerCount()
+        const evasive = harmony.quietCount()
         return meter.status({ peers, evasive, lost, dropped })
       },
     },

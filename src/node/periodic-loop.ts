@@ -17,7 +17,8 @@ export type Round = (context: { readonly signal: AbortSignal }) => unknown
 type LoopNode = RunningNode & WarningNode & { readonly clock: NodeClock }
 
 /** A round counts as stuck once it exceeds both this time and this multiple of the interval or of the longest round so far. */
-const [STUCK_MS_MIN, STUCK_FACTOR] = [30_000, 3]
+const STUCK_MS_MIN = 30_000
+const STUCK_FACTOR = 3
 /** A failed round raises no problem if the next one succeeds within this time. */
 const FAILING_MS = 5_000
 

@@ -134,7 +134,8 @@ t.test('a tab calls and serves a service of defineService()', async (t) => {
 
   // Both functions run in Node.js and in the tab.
   const provide = (api, lyre) => {
-    const [order, errors] = [[], []]
+    const order = []
+    const errors = []
     const validate = (value) => new Promise((done) => setTimeout(done, value[0], { value }))
     const box = api.defineService('box', { note: { arguments: { '~standard': { validate } } } })
     const handlers = {

@@ -48,7 +48,8 @@ t.test('a keyboard reaches the details of a node, and a group filters the list',
 t.test('two tabs chat with a terminal, and a closed tab leaves', async (t) => {
   const { ada, server, flags, open } = await openSite(t)
   const terminal = startCommand(t, ['chat', '--name', 'carol', ...flags])
-  const [bob, eve] = [await open(unfolded(server.url)), await open(unfolded(server.url))]
+  const bob = await open(unfolded(server.url))
+  const eve = await open(unfolded(server.url))
   for (const [name, page] of Object.entries({ bob, eve })) {
     await type(page, 'Your name', name)
     await terminal.next(`${name} joins CHAT`)

@@ -19,7 +19,9 @@ export async function ciphersCompliance(t: Test, { host }: { readonly host: Host
   })
 
   t.test('two sides agree on a key that others do not know', async (t) => {
-    const [alice, bob, eve] = [createKeyPair(), createKeyPair(), createKeyPair()]
+    const alice = createKeyPair()
+    const bob = createKeyPair()
+    const eve = createKeyPair()
     for (const { publicKey, secretKey } of [alice, bob]) {
       t.same([publicKey.length, secretKey.length], [32, 32])
     }
@@ -33,7 +35,9 @@ export async function ciphersCompliance(t: Test, { host }: { readonly host: Host
   })
 
   t.test('the order of two multiplications does not matter', async (t) => {
-    const [alice, bob, { publicKey: point }] = [createKeyPair(), createKeyPair(), createKeyPair()]
+    const alice = createKeyPair()
+    const bob = createKeyPair()
+    const { publicKey: point } = createKeyPair()
     const [ours, theirs] = [alice, bob].map((keys) => multiply(keys, point) as Uint8Array)
     t.notSame(ours, theirs)
     t.same(multiply(bob, ours as Uint8Array), multiply(alice, theirs as Uint8Array))
@@ -46,7 +50,8 @@ export async function ciphersCompliance(t: Test, { host }: { readonly host: Host
   ] as const) {
     t.test(`${name} open only as they were sealed`, async (t) => {
       if (cipher === undefined) return
-      const [key, nonce] = [random(32), random(nonceBytes)]
+      const key = random(32)
+      const nonce = random(nonceBytes)
       for (const size of [0, 1, 1_000, 65_536]) {
         const sealed = cipher.seal(pattern(size), nonce, key)
         t.equal(sealed.length, size + 16)

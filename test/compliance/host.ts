@@ -745,7 +745,8 @@ async function rest(t: Test, { host, address, surfaced }: HostUnderTest): Promis
 
   t.test('allocate() returns memory that is not shared', async (t) => {
     for (const count of [0, 1, 16, 4_096, 1_000_000]) {
-      const [one, other] = [host.allocate(count), host.allocate(count)]
+      const one = host.allocate(count)
+      const other = host.allocate(count)
       t.same([one.length, one.byteOffset, one.buffer.byteLength], [count, 0, count])
       t.equal(one.constructor.name, 'Uint8Array')
       t.not(one.buffer, other.buffer)

@@ -35,7 +35,8 @@ async function visit(number, look) {
   await (await openMap(ada, 'doors', { findMs: 0 })).set('card', 'Ada')
   await (await openFeed(ada, 'farm')).append(21)
   await publish(ada, 'LUNCH', [`${folder}/menu.txt`])
-  const [push, pull] = [new Push(), new Pull()]
+  const push = new Push()
+  const pull = new Pull()
   await pull.bind('tcp://127.0.0.1:*')
   push.connect(pull.lastEndpoint)
   await Promise.all([push.send('hello'), pull.receive()])

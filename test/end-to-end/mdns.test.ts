@@ -25,10 +25,8 @@ const PATIENCE = { timeoutMs: 20_000 }
 
 t.test('nodes find each other by multicast DNS alone, talk and leave', async (t) => {
   const beaconPort = await freePort()
-  const [alice, bob] = [
-    await createNode(t, { name: 'alice', beaconPort }),
-    await createNode(t, { name: 'bob', beaconPort }),
-  ]
+  const alice = await createNode(t, { name: 'alice', beaconPort })
+  const bob = await createNode(t, { name: 'bob', beaconPort })
   await alice.lyre.start()
   await bob.lyre.start()
   await Promise.all([alice, bob].map(({ lyre }) => lyre.waitForPeers(1, PATIENCE)))
@@ -49,10 +47,8 @@ t.test('nodes find each other by multicast DNS alone, talk and leave', async (t)
 
 t.test('a goodbye by multicast DNS is a hint that harmony checks', async (t) => {
   const beaconPort = await freePort()
-  const [alice, bob] = [
-    await createNode(t, { name: 'alice', beaconPort }),
-    await createNode(t, { name: 'bob', beaconPort }),
-  ]
+  const alice = await createNode(t, { name: 'alice', beaconPort })
+  const bob = await createNode(t, { name: 'bob', beaconPort })
   await Promise.all([alice, bob].map(({ lyre }) => lyre.start()))
   await Promise.all([alice, bob].map(({ lyre }) => lyre.waitForPeers(1, PATIENCE)))
   await eventually('both are known', () =>

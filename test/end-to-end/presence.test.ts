@@ -31,7 +31,8 @@ t.test('a node enters at its first beacon, and whispers in `enter` arrive', asyn
 })
 
 t.test('both nodes enter if beacons work in one direction only', async (t) => {
-  const [heard, deaf] = [await freePort(), await freePort()]
+  const heard = await freePort()
+  const deaf = await freePort()
   const alice = createNode(t, { name: 'alice', beaconPort: heard })
   const bob = createNode(t, { name: 'bob', beaconPort: deaf })
   await Promise.all([alice.lyre.start(), bob.lyre.start()])

@@ -25,7 +25,8 @@ t.test(
   'a program has the key of its user, warns, and ends at a signal',
   NEEDS_SIGNALS,
   async (t) => {
-    const [XDG_CONFIG_HOME, key] = [t.testdir(), await createNetworkKey()]
+    const XDG_CONFIG_HOME = t.testdir()
+    const key = await createNetworkKey()
     saveNetworkKey(join(XDG_CONFIG_HOME, 'lyre', 'network.key'), key)
     const env = { XDG_CONFIG_HOME, LYRE_NAME: 'bed', LYRE_PORT: String(await freePort()) }
     const args = ['--input-type=module', '--eval', PROGRAM]

@@ -182,7 +182,8 @@ t.test('W19: a peer that does not read gets whole messages in order', async (t) 
     const [index, whole, end] = message.content as [Uint8Array, Uint8Array, Uint8Array]
     const wanted = [String(count++), digest(body), 'end']
     if (message.content.length !== 3) t.fail(`${message.content.length} frames`)
-    const [first, last] = [text(index), text(end)]
+    const first = text(index)
+    const last = text(end)
     if (String([first, digest(whole), last]) !== String(wanted)) t.fail(`message ${first}`)
   }
 
@@ -260,7 +261,8 @@ t.test('W21: a quiet peer is evasive in time, even under load', async (t) => {
   const quiet = await enter(t, alice, { index: 99 })
 
   let slowestMs = 0
-  let [over, sentCount] = [false, 0]
+  let over = false
+  let sentCount = 0
   // The event loop is never idle, so code that waits for an idle moment would wait for ever.
   const loading = (async () => {
     for (let from = performance.now(); !over; ) {
@@ -310,7 +312,8 @@ async function greeted(t: Test, { lyre }: Node) {
   socket.write(
     fromHex(`ff0000000000000000 7f 03 01 4e554c4c${'00'.repeat(16)} 00 ${'00'.repeat(31)}`),
   )
-  const [type, identity] = [Buffer.from('DEALER'), encodeIdentity(uuidOf(1))]
+  const type = Buffer.from('DEALER')
+  const identity = encodeIdentity(uuidOf(1))
   const ready = concat(
     fromHex('05 5245414459 0b 536f636b65742d54797065 00000006'),
     type,

@@ -16,7 +16,8 @@ t.test('Lyre loses no message without a word that libzmq delivers', async (t) =>
   const counts = { delivered: 0, warned: 0 }
 
   const playLane = (lane: number): Promise<void> => {
-    const [libzmq, lyre] = [new Players(t, 'zeromq'), new Players(t, LYRE)]
+    const libzmq = new Players(t, 'zeromq')
+    const lyre = new Players(t, LYRE)
     const own = seeds.filter((_, index) => index % LANE_COUNT === lane)
     return playSeeds(t, own, async (seed) => {
       const script = drawScript(seed)

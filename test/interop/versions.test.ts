@@ -72,7 +72,8 @@ for (const first of VERSIONS) {
     const nodes = await startBoth(t, first, () => ({ groups }))
 
     for (const version of VERSIONS) {
-      const [node, other] = [nodes[version], nodes[otherOf(version)]]
+      const node = nodes[version]
+      const other = nodes[otherOf(version)]
       await other.next('join', { name: version, group: 'ALL' })
       node.send({ whisper: otherOf(version), content: 'hello' })
       t.same((await other.next('whisper', { name: version })).content, ['hello'])
@@ -102,7 +103,8 @@ for (const first of VERSIONS) {
 
   t.test(`a ${first} node that is killed and restarted enters again`, async (t) => {
     const nodes = await startBoth(t, second)
-    const [killed, other] = [nodes[first], nodes[second]]
+    const killed = nodes[first]
+    const other = nodes[second]
     const { endpoint } = killed.heard.items.find(({ event }) => event === 'start')
     killed.kill('SIGKILL')
     t.match(await other.next('exit'), { name: first, cause: 'link' })
@@ -151,7 +153,8 @@ for (const cut of [['former'], ['current'], VERSIONS] as readonly (readonly Vers
       talk()
       const last = String(sentCount - 1)
       for (const version of VERSIONS) {
-        const [node, other] = [nodes[version], otherOf(version)]
+        const node = nodes[version]
+        const other = otherOf(version)
         await node.heard.next(`whisper ${last}`, ({ content }) => content?.[0] === last)
         const whispers = node.heard.items.filter(({ event }) => event === 'whisper')
         const numbers = whispers.map(({ content }) => Number(content[0]))

@@ -19,8 +19,10 @@ t.test('pipes and tabs get stranded entries apart from the others', async (t) =>
   await building.until(lyre.start())
   await building.until(devices(lyre).revoke('desk'))
   const ask = (maps, type) => building.until(maps.run({ type, fields: { [type]: 'doors' } }))
-  const [pipe, tabs] = [new PipeMaps(lyre, { write() {} }), new TabMaps(lyre)]
-  const [none, stranded] = [{ length: 0 }, [{ key: 'card/7', value: 'Di', writer: 'desk' }]]
+  const pipe = new PipeMaps(lyre, { write() {} })
+  const tabs = new TabMaps(lyre)
+  const none = { length: 0 }
+  const stranded = [{ key: 'card/7', value: 'Di', writer: 'desk' }]
   t.match(await ask(pipe, 'mapGet'), { entries: none, stranded })
   t.match(await ask(pipe, 'mapWatch'), { stranded })
   t.match(await ask(tabs, 'mapStranded'), stranded)

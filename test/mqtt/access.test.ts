@@ -24,7 +24,8 @@ async function listen(t: Test, server: Server): Promise<string> {
 }
 
 t.test('a password comes from its variable or the URL, and is in no output', async (t) => {
-  const [broker, house] = [await startBroker(t, { users: USERS }), await createSite(t)]
+  const broker = await startBroker(t, { users: USERS })
+  const house = await createSite(t)
   const urlWith = (password: string) => broker.url.replace('//', `//house:${password}@`)
   for (const [url, flags, variables] of [
     [broker.url, '--user house --json', { LYRE_MQTT_PASSWORD: 'hunter2' }],
@@ -79,7 +80,8 @@ t.test('TLS works with a CA of your own and a client certificate', async (t) => 
 })
 
 t.test('DEBUG=* prints no password', async (t) => {
-  const [broker, house] = [await startBroker(t, { users: USERS }), await createSite(t)]
+  const broker = await startBroker(t, { users: USERS })
+  const house = await createSite(t)
   const bridge = house.bridgeProcess(broker.url, '--user house', { ...LOGIN, DEBUG: '*' })
   await bridge.next('is connected')
   t.match(bridge.errors, 'mqtt-packet')
@@ -106,7 +108,8 @@ t.test(
 
 t.test('a refused topic is named, and the other topics go on', async (t) => {
   const allowed = 'topic readwrite lyre/#\ntopic deny lyre/house/node/+/value/secret\n'
-  const [broker, house] = [await startBroker(t, { acl: allowed }), await createSite(t)]
+  const broker = await startBroker(t, { acl: allowed })
+  const house = await createSite(t)
   const { lyre } = await house.node('kitchen', { secret: 1 })
   await warned(house.bridge(broker.url, '--value *'), /refuse.*value\/secret.*authorized/i)
   lyre.set('door', 'open')
@@ -118,7 +121,8 @@ t.test('the ACLs of the guide allow what two sites and Home Assistant need', asy
   const [, acl = ''] = /```\n(# \/etc\/mosquitto\/acl\n.*?)```/s.exec(page) ?? []
   const broker = await startBroker(t, { users: USERS, acl, clientFlags })
 
-  const [house, barn] = [await createSite(t), await createSite(t, 'barn')]
+  const house = await createSite(t)
+  const barn = await createSite(t, 'barn')
   const display = await house.node('display')
   const calls = serveLamp((await barn.node('door', { on: false })).lyre)
   const all = await broker.subscribe('#')

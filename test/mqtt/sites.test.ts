@@ -72,8 +72,10 @@ t.test('three sites with two bridges each get 10,000 shouts once and in order', 
 
 t.test('a standby takes over from a killed bridge, and the will follows the last', async (t) => {
   const broker = await startBroker(t)
-  const [house, barn] = [await createSite(t), await createSite(t, 'barn')]
-  const [display, door] = [await house.node('display'), await barn.node('door', { on: false })]
+  const house = await createSite(t)
+  const barn = await createSite(t, 'barn')
+  const display = await house.node('display')
+  const door = await barn.node('door', { on: false })
   const calls = serveLamp(door.lyre)
   const status = await broker.subscribe('lyre/barn/status')
   house.bridge(broker.url, '--link barn')
@@ -99,8 +101,10 @@ t.test('a standby takes over from a killed bridge, and the will follows the last
 
 t.test('the sites go on without their broker, and replay nothing when it is back', async (t) => {
   const broker = await startBroker(t)
-  const [house, barn] = [await createSite(t), await createSite(t, 'barn')]
-  const [display, door] = [await house.node('display'), await barn.node('door', { on: false })]
+  const house = await createSite(t)
+  const barn = await createSite(t, 'barn')
+  const display = await house.node('display')
+  const door = await barn.node('door', { on: false })
   const calls = serveLamp(door.lyre)
   const cow = await barn.node('cow')
   for (const { lyre } of [display, cow]) lyre.join('CHAT')

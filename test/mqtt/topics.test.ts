@@ -22,7 +22,8 @@ async function meetProxy(broker: Broker, { lyre }: Node): Promise<void> {
 }
 
 t.test('listed values and presence are retained, until the node is forgotten', async (t) => {
-  const [broker, house] = [await startBroker(t), await createSite(t)]
+  const broker = await startBroker(t)
+  const house = await createSite(t)
   const values = { temperature: 21.5, 'raw/1': Uint8Array.of(0, 255), secret: 1 }
   const { lyre } = await house.node('kitchen', values)
   const all = await broker.subscribe('#')
@@ -61,7 +62,8 @@ t.test('listed values and presence are retained, until the node is forgotten', a
 })
 
 t.test('shouts of listed groups cross both ways, and do not come back', async (t) => {
-  const [broker, house] = [await startBroker(t), await createSite(t)]
+  const broker = await startBroker(t)
+  const house = await createSite(t)
   const kitchen = await house.node('kitchen')
   for (const group of ['CHAT', 'PRIVATE']) kitchen.lyre.join(group)
   const out = await broker.subscribe('lyre/house/node/+/shout/+')
@@ -80,16 +82,15 @@ t.test('shouts of listed groups cross both ways, and do not come back', async (t
 })
 
 t.test('only a listed call that is not retained switches the lamp', async (t) => {
-  const [broker, house] = [await startBroker(t), await createSite(t)]
+  const broker = await startBroker(t)
+  const house = await createSite(t)
   const kitchen = await house.node('kitchen')
   const calls = serveLamp(kitchen.lyre)
   kitchen.lyre.join('CHAT')
   await broker.publish(SET, '[true]', '-r')
   await broker.publish('lyre/house/shout/CHAT', 'stored', '-r')
-  const [info, answers] = [
-    await broker.subscribe(`${KITCHEN}/info`),
-    await broker.subscribe('answers'),
-  ]
+  const info = await broker.subscribe(`${KITCHEN}/info`)
+  const answers = await broker.subscribe('answers')
   const bridge = house.bridge(broker.url, '--call lamp.set --group CHAT --group EMPTY')
   await bridge.next('is connected')
   await info.next('the methods', ({ text }) => text.includes('"lamp":["set"]'))
@@ -115,7 +116,8 @@ t.test('only a listed call that is not retained switches the lamp', async (t) =>
 })
 
 t.test('oversized and broken payloads are named, and the bridge goes on', async (t) => {
-  const [broker, house] = [await startBroker(t), await createSite(t)]
+  const broker = await startBroker(t)
+  const house = await createSite(t)
   const kitchen = await house.node('kitchen')
   const calls = serveLamp(kitchen.lyre)
   const all = await broker.subscribe(`${KITCHEN}/#`)
@@ -135,7 +137,8 @@ t.test('oversized and broken payloads are named, and the bridge goes on', async 
 })
 
 t.test('names with marks of MQTT stay one level of a topic', async (t) => {
-  const [broker, house] = [await startBroker(t), await createSite(t, 'a/#')]
+  const broker = await startBroker(t)
+  const house = await createSite(t, 'a/#')
   const { lyre } = await house.node('küche/+', { '50% #\n\uffff': 1 })
   const calls = serveLamp(lyre)
   const all = await broker.subscribe('lyre/+/node/+/#')
@@ -149,7 +152,8 @@ t.test('names with marks of MQTT stay one level of a topic', async (t) => {
 })
 
 t.test('a device is a peer with values, which are not published again', async (t) => {
-  const [broker, house] = [await startBroker(t), await createSite(t)]
+  const broker = await startBroker(t)
+  const house = await createSite(t)
   const display = await house.node('display', { page: 1 })
   await broker.publish('zigbee2mqtt/door', '{"contact":true,"battery":97}', '-r')
   const filters = '--device tele/+/SENSOR --device zigbee2mqtt/+'
@@ -165,7 +169,8 @@ t.test('a device is a peer with values, which are not published again', async (t
 })
 
 t.test('the topics in a discovery message work as Home Assistant would use them', async (t) => {
-  const [broker, house] = [await startBroker(t), await createSite(t)]
+  const broker = await startBroker(t)
+  const house = await createSite(t)
   const hint = { platform: 'switch', call: 'lamp.set' }
   serveLamp((await house.node('kitchen', { on: false, 'homeassistant/on': hint })).lyre)
   const all = await broker.subscribe('#')

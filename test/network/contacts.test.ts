@@ -16,7 +16,8 @@ interface Machines {
 function createMachines(t: Test): Machines {
   const network = new Network(t)
   const one = network.segment('one')
-  const [a, b] = [network.machine('a'), network.machine('b')]
+  const a = network.machine('a')
+  const b = network.machine('b')
   const link = a.plug(one, { name: 'eth0', address: '10.1.0.1/24' })
   b.plug(one, { name: 'eth0', address: '10.1.0.2/24' })
   return { a, b, link }

@@ -152,14 +152,16 @@ t.test(
   async (t) => {
     const network = new Network(t)
     const one = network.segment('one')
-    const [a, b] = [network.machine('a'), network.machine('b')]
+    const a = network.machine('a')
+    const b = network.machine('b')
     a.plug(one, { name: 'eth0', address: '10.1.0.1/24' })
     b.plug(one, { name: 'eth0', address: '10.1.0.2/24' })
 
     const folder = mkdtempSync(join(tmpdir(), 'lyre-avahi-'))
     t.teardown(() => rmSync(folder, { recursive: true }))
     const address = `unix:path=${folder}/bus`
-    const [bus, avahi] = [join(folder, 'bus.conf'), join(folder, 'avahi.conf')]
+    const bus = join(folder, 'bus.conf')
+    const avahi = join(folder, 'avahi.conf')
     writeFileSync(bus, busConfig(address))
     writeFileSync(avahi, '[server]\nuse-ipv6=no\n')
     b.start('dbus-daemon', '--nofork', `--config-file=${bus}`)

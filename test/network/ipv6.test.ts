@@ -9,7 +9,8 @@ t.jobs = 2
 t.test('machines with only IPv6 find each other and talk', { buffered: true }, async (t) => {
   const network = new Network(t)
   const one = network.segment('one')
-  const [a, b] = [network.machine('a'), network.machine('b')]
+  const a = network.machine('a')
+  const b = network.machine('b')
   a.plug(one, { name: 'eth0', address: 'fd00:7::1/64' })
   b.plug(one, { name: 'eth0', address: 'fd00:7::2/64' })
   const alice = await a.node({ name: 'alice' })
@@ -25,7 +26,8 @@ t.test('machines with only IPv6 find each other and talk', { buffered: true }, a
 t.test('nodes without beacons find each other by an IPv6 seed', { buffered: true }, async (t) => {
   const network = new Network(t)
   const one = network.segment('one')
-  const [a, b] = [network.machine('a'), network.machine('b')]
+  const a = network.machine('a')
+  const b = network.machine('b')
   a.plug(one, { name: 'eth0', address: 'fd00:7::1/64' })
   b.plug(one, { name: 'eth0', address: 'fd00:7::2/64' })
   const bob = await b.node({ name: 'bob', beacon: false, mailboxPort: 5_681 })
@@ -44,7 +46,8 @@ t.test(
   async (t) => {
     const network = new Network(t)
     const one = network.segment('one')
-    const [a, b] = [network.machine('a'), network.machine('b')]
+    const a = network.machine('a')
+    const b = network.machine('b')
     const plugBoth = () => [
       a.plug(one, { name: 'eth0', address: 'fe80::1/64' }),
       b.plug(one, { name: 'eth0', address: 'fe80::2/64' }),
@@ -64,7 +67,8 @@ t.test(
 t.test('nodes that lose IPv4 continue with IPv6', { buffered: true }, async (t) => {
   const network = new Network(t)
   const one = network.segment('one')
-  const [a, b] = [network.machine('a'), network.machine('b')]
+  const a = network.machine('a')
+  const b = network.machine('b')
   const links = [
     a.plug(one, { name: 'eth0', address: '10.1.0.1/24' }),
     b.plug(one, { name: 'eth0', address: '10.1.0.2/24' }),

@@ -29,7 +29,8 @@ t.test('the command of a leader that is cut off ends before the next begins', as
   const works = contenders.map(({ child }) => child.next('work'))
   const first = await Promise.race(works.map((work, index) => work.then(() => index)))
   contenders[first].link.cut()
-  const [before, after] = [await works[first], await works[1 - first]]
+  const before = await works[first]
+  const after = await works[1 - first]
   t.same([before.alone, after.alone], [true, true])
   t.ok(after.term > before.term)
 })

@@ -19,8 +19,10 @@ interface Pair {
 /** Two nodes that talk. Bob's machine is on two segments, that of alice on the first one. */
 async function createPair(t: Test): Promise<Pair> {
   const network = new Network(t)
-  const [one, two] = [network.segment('one'), network.segment('two')]
-  const [a, b] = [network.machine('a'), network.machine('b')]
+  const one = network.segment('one')
+  const two = network.segment('two')
+  const a = network.machine('a')
+  const b = network.machine('b')
   const link = a.plug(one, { name: 'eth0', address: '10.1.0.1/24' })
   b.plug(one, { name: 'eth0', address: '10.1.0.2/24' })
   b.plug(two, { name: 'eth1', address: '10.2.0.2/24' })
@@ -141,7 +143,8 @@ for (const { what, begin, end, durationMs } of [
 t.test('nodes on loopback move to a network when that comes up', { buffered: true }, async (t) => {
   const network = new Network(t)
   const one = network.segment('one')
-  const [a, b] = [network.machine('a'), network.machine('b')]
+  const a = network.machine('a')
+  const b = network.machine('b')
   b.plug(one, { name: 'eth0', address: '10.1.0.2/24' })
 
   const alice = await a.node({ name: 'alice' })

@@ -20,8 +20,10 @@ t.test(
   { buffered: true },
   async (t) => {
     const network = new Network(t)
-    const [one, two] = [network.segment('one'), network.segment('two')]
-    const [a, b] = [network.machine('a'), network.machine('b')]
+    const one = network.segment('one')
+    const two = network.segment('two')
+    const a = network.machine('a')
+    const b = network.machine('b')
     const first = a.plug(one, { name: 'eth0', address: '10.1.0.1/24' })
     const second = a.plug(two, { name: 'eth1', address: '10.2.0.1/24' })
     b.plug(one, { name: 'eth0', address: '10.1.0.2/24' })
@@ -71,8 +73,11 @@ t.test(
 
 t.test('a machine on two segments tells each its address there', { buffered: true }, async (t) => {
   const network = new Network(t)
-  const [one, two] = [network.segment('one'), network.segment('two')]
-  const [a, b, c] = [network.machine('a'), network.machine('b'), network.machine('c')]
+  const one = network.segment('one')
+  const two = network.segment('two')
+  const a = network.machine('a')
+  const b = network.machine('b')
+  const c = network.machine('c')
   a.plug(one, { name: 'eth0', address: '10.1.0.1/24' })
   b.plug(one, { name: 'eth0', address: '10.1.0.2/24' })
   b.plug(two, { name: 'eth1', address: '10.2.0.2/24' })
@@ -119,8 +124,11 @@ t.test(
   { buffered: true },
   async (t) => {
     const network = new Network(t)
-    const [real, docker] = [network.segment('real'), network.segment('docker')]
-    const [a, b, box] = [network.machine('a'), network.machine('b'), network.machine('box')]
+    const real = network.segment('real')
+    const docker = network.segment('docker')
+    const a = network.machine('a')
+    const b = network.machine('b')
+    const box = network.machine('box')
 
     // All of these exist before the real network, and come first in any order of names and addresses.
     a.bridge('br-1234567890ab', '10.18.0.1/16')
@@ -167,8 +175,11 @@ t.test(
 
 t.test('a node uses a container network on request', { buffered: true }, async (t) => {
   const network = new Network(t)
-  const [real, docker] = [network.segment('real'), network.segment('docker')]
-  const [a, b, box] = [network.machine('a'), network.machine('b'), network.machine('box')]
+  const real = network.segment('real')
+  const docker = network.segment('docker')
+  const a = network.machine('a')
+  const b = network.machine('b')
+  const box = network.machine('box')
   a.plug(docker, { name: 'docker0', address: '172.17.0.1/16' })
   a.plug(real, { name: 'wlan0', address: '192.168.1.1/24' })
   b.plug(real, { name: 'wlan0', address: '192.168.1.2/24' })

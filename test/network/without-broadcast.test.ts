@@ -82,7 +82,8 @@ t.test(
   { buffered: true },
   async (t) => {
     const network = new Network(t)
-    const [one, two] = [network.segment('one'), network.segment('two')]
+    const one = network.segment('one')
+    const two = network.segment('two')
     const [a, b] = quietMachines(network, one, 2) as [Machine, Machine]
     const c = network.machine('c')
     b.plug(two, { name: 'eth1', address: '10.2.0.2/24' })
@@ -110,7 +111,9 @@ for (const { what, ofAlice, ofBob } of [
   t.test(`${what} finds a node that moved`, { buffered: true }, async (t) => {
     const network = new Network(t)
     const one = network.segment('one')
-    const [a, b, c] = [network.machine('a'), network.machine('b'), network.machine('c')]
+    const a = network.machine('a')
+    const b = network.machine('b')
+    const c = network.machine('c')
     const link = a.plug(one, { name: 'eth0', address: '10.1.0.1/24' })
     b.plug(one, { name: 'eth0', address: '10.1.0.2/24' })
     c.plug(one, { name: 'eth0', address: '10.1.0.3/24' })

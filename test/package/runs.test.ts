@@ -44,12 +44,14 @@ const FILES = {
   'both.mjs': `import { createRequire } from 'node:module'
     const require = createRequire(import.meta.url)
     for (const name of ${JSON.stringify(ENTRIES)}) {
-      const [imported, required] = [await import(name), require(name)]
+      const imported = await import(name)
+      const required = require(name)
       const names = Object.keys(imported)
       console.log(names.length > 0 && names.every((key) => imported[key] === required[key]))
     }`,
   'sockets.mjs': `import zmq, { Reply, Request } from 'lyre/zeromq'
-    const [server, client] = [zmq.curveKeyPair(), zmq.curveKeyPair()]
+    const server = zmq.curveKeyPair()
+    const client = zmq.curveKeyPair()
     const reply = new Reply({ curveServer: true, curveSecretKey: server.secretKey })
     const request = new Request({ curveServerKey: server.publicKey, curveSecretKey: client.secretKey })
     await reply.bind('tcp://127.0.0.1:*')

@@ -23,7 +23,8 @@ import {
 const BUNDLE = fileURLToPath(new URL('bundle.mjs', import.meta.url))
 const MAIN = 'node_modules/lyre/dist/src/cli/main.js'
 const CONVERSATION = readFileSync(new URL('conversation.cjs', import.meta.url), 'utf8')
-const [port, otherPort] = [await freePort(), await freePort()]
+const port = await freePort()
+const otherPort = await freePort()
 
 const TALKS = `test('two nodes talk', async () => {
     expect(await converse(lyre, ${port})).toBe('${SPOKEN}')

@@ -120,7 +120,8 @@ t.test(
       pattern.exec(programs.find((text) => text.includes(mark)) ?? '')?.[0] ?? ''
     const text = `${partOf('function distribute', /[\s\S]*(?=const pool)/)}
     ${partOf('ignores the first attempt', /async function ask[\s\S]*?\n}\n/)}
-    const [server, dying] = [clients, new Request()]
+    const server = clients
+    const dying = new Request()
     void [collect(), distribute()]
     dying.connect(workers.lastEndpoint)
     await dying.send('ready')

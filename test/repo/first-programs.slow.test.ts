@@ -47,7 +47,8 @@ t.test('two copies of the first program of the README greet each other', async (
 
 t.test('the pump of the guide waters for its sensor, and for a caller', async (t) => {
   const { program, command } = await follow(t, 'docs/guide/getting-started.md')
-  const [sensor, pump] = [program('sensor.mjs'), program('pump.mjs')]
+  const sensor = program('sensor.mjs')
+  const pump = program('pump.mjs')
   await prints(pump, 'watering')
   sensor.kill('SIGINT')
   t.equal(await sensor.exited, 0)

@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import {
   checkAnchors,
+  checkDeclarations,
   checkGlobals,
   checkHosts,
   checkLinks,
@@ -49,6 +50,12 @@ t.test('types that are imported in place are found', async (t) => {
   t.equal(check("type Node = import('../node/lyre.ts').Lyre").length, 1)
   t.equal(check("type Module = typeof import('../node/lyre.ts')").length, 1)
   t.same(check("import('./events.ts').then(use)"), [])
+})
+
+t.test('a declaration of several unrelated things is found', async (t) => {
+  const check = (line) => checkDeclarations(file('src/node/lyre.ts', line))
+  t.equal(check('  const [a, b] = [x, y[0]]').length, 1)
+  t.same(check('const [first] = [...peers]'), [])
 })
 
 t.test('unfinished work is found', async (t) => {
@@ -135,6 +142,7 @@ t.test('the tree is tidy', async (t) => {
   t.ok(code.length > 0 && pages.length > 0, 'there is a tree to read')
   t.same(code.flatMap(checkTypeImports), [], 'Biome sees all imports')
   t.same(code.flatMap(checkGlobals), [], 'nobody goes past the Host')
+  t.same(code.flatMap(checkDeclarations), [], 'a declaration declares one thing')
   t.same(code.flatMap(checkText), [], 'files are finished')
   t.same(files.flatMap(checkHosts), [], 'no registry is named')
   t.same(checkOrphans(code), [], 'every file is used')

@@ -50,7 +50,8 @@ class Network {
     })
     if (isForeign) this.#foreign.add(lyre.uuid)
     const { address } = host.interfaces().find(({ loopback }) => !loopback)!
-    const [said, heard] = [[] as string[], [] as string[]]
+    const said: string[] = []
+    const heard: string[] = []
     const member = { lyre, faulty, host, address, said, heard, isForeign, options }
     lyre.on('whisper', ({ content }) => void heard.push(text(content)))
     for (const type of ['enter', 'exit'] as const) {
@@ -108,7 +109,8 @@ class Network {
       let missing = 0
       for (const other of others) {
         const isBetween = (line: string) => line.startsWith(`${lyre.uuid} ${other.lyre.uuid}`)
-        const [sent, came] = [said.filter(isBetween), other.heard.filter(isBetween)]
+        const sent = said.filter(isBetween)
+        const came = other.heard.filter(isBetween)
         const expected = sent.filter((line) => came.includes(line))
         if (came.join() !== expected.join()) complaints.push(`${sent} came as ${came}`)
         missing += sent.length - came.length

@@ -250,7 +250,8 @@ t.test(
         lyre.set('key', 1, typo)
         await lyre.disk.mkdir('/new', typo)
       })
-    const [right, wrong] = [await playWith({}), await playWith({ inScenario: 1 })]
+    const right = await playWith({})
+    const wrong = await playWith({ inScenario: 1 })
     t.match(wrong.warnings.toSorted(), [/^lyre: mkdir\(\) ignores/, /^lyre: set\(\) ignores/])
     t.same([right.warnings, wrong.digest], [[], right.digest])
   },

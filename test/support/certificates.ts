@@ -9,7 +9,8 @@ export const NEEDS_OPENSSL = {
 
 /** Writes a certificate that signs itself. @param hosts as in `DNS:box.test,IP:127.0.0.1`. @returns options of serveWeb(). */
 export function makeCertificate(folder: string, name: string, hosts?: string) {
-  const [cert, certKey] = [join(folder, `${name}.crt`), join(folder, `${name}.key`)]
+  const cert = join(folder, `${name}.crt`)
+  const certKey = join(folder, `${name}.key`)
   const flags = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=${name}`
   const names = hosts === undefined ? [] : ['-addext', `subjectAltName=${hosts}`]
   execFileSync('openssl', [...flags.split(' '), ...names, '-out', cert, '-keyout', certKey], {

@@ -37,7 +37,10 @@ export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...opti
   let lyre = simulation.createLyre({ name: 'bob' }, { machine: 'shelf' })
   const disk = simulation.disk(lyre)
   const run = (promise) => simulation.runUntil(promise, { timeoutMs: 300_000 })
-  let [store, share, installer, scope] = []
+  let store: ReturnType<typeof createStore>
+  let share: Awaited<ReturnType<typeof publish>>
+  let installer: VersionInstaller
+  let scope: Scope
   let count = 0
   const seen = new Map()
 

@@ -10,7 +10,8 @@ import type { Test } from 'tap'
 /** @param sampleSize without `LYRE_SEEDS`, the seeds go from 1 to this number. */
 export function chooseSeeds(sampleSize: number, given = process.env['LYRE_SEEDS']): number[] {
   const [, from, to = from] = /^(\d+)(?:\.\.(\d+))?$/.exec(given || `1..${sampleSize}`) ?? []
-  const [first, last] = [Number(from), Number(to)]
+  const first = Number(from)
+  const last = Number(to)
   if (!Number.isSafeInteger(last) || first > last) {
     throw new Error(`LYRE_SEEDS has to be a number or a range such as 1..200, not '${given}'`)
   }

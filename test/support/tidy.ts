@@ -37,6 +37,14 @@ export function checkTypeImports({ path, text }: File): string[] {
   ].map(([type]) => `${path} has the type ${type}: use import type`)
 }
 
+/** Finds several declarations that are pressed into one by an array. */
+export function checkDeclarations({ path, text }: File): string[] {
+  const found = text.match(/^ *(?:export )?(?:const|let) \[.*\] = \[.*\]$/gm) ?? []
+  return found
+    .filter((line) => !/\.\.\.|\]\.map\(/.test(line))
+    .map((line) => `${path} has ${line.trim()}: declare each on its own`)
+}
+
 /** Finds unfinished work. */
 export function checkText({ path, text }: File): string[] {
   const complaints: string[] = []

@@ -71,7 +71,8 @@ export class World {
   #writeCount = 0
 
   constructor() {
-    const [clock, random] = [this.#clock, new Random(1)]
+    const clock = this.#clock
+    const random = new Random(1)
     const history = new HistoryRecorder(clock)
     const options = { clock, history, random, link: INSTANT, routed: false, woke() {} }
     const network = new SimulatedNetwork({ ...options, wifi: undefined })
@@ -127,7 +128,8 @@ export class World {
   step(): void {
     const clock = this.#clock
     const stepsUntil = (schedule: (mark: () => void) => void) => {
-      let [count, isReached] = [0, false]
+      let count = 0
+      let isReached = false
       schedule(() => (isReached = true))
       for (; !isReached; count++) clock.step()
       return count
@@ -163,7 +165,8 @@ export class World {
   ring(endAt: number): boolean {
     // The simulator does not know of jumps, so it gets the times again.
     for (const [timer, at] of this.#timers) timer.set(at)
-    const [clock, { stepCount }] = [this.#clock, this.#clock]
+    const clock = this.#clock
+    const { stepCount } = this.#clock
     const endUs = this.#process.machine.clock.us(endAt)
     while (clock.stepCount === stepCount && clock.nextUs <= endUs) clock.step()
     if (clock.stepCount === stepCount) clock.advance(endUs)

@@ -71,7 +71,8 @@ t.test(
 
 t.test('wrong files are explained, and no error repeats a key', NEEDS_OPENSSL, async (t) => {
   const folder = t.testdir({ junk: 'junk' })
-  const [junk, locked] = [join(folder, 'junk'), join(folder, 'locked')]
+  const junk = join(folder, 'junk')
+  const locked = join(folder, 'locked')
   const { cert, certKey } = makeCertificate(folder, 'a', BOX)
   const key = read(certKey)
   const form = { type: 'pkcs8', format: 'pem', cipher: 'aes-128-cbc', passphrase: 'open' }

@@ -27,7 +27,8 @@ t.test('on a slow link, the page is early until all nodes have answered', async 
   const view = await open()
   const overviews = new Overviews(host, new NodeDescriptions(host))
   for (let step = 0; step < 30; step++) {
-    const [{ answers, nodes }, { isEarly, services }] = [view.viewModel({}), overviews.get()]
+    const { answers, nodes } = view.viewModel({})
+    const { isEarly, services } = overviews.get()
     if (!answers.isEarly) t.equal(nodes.length, 4)
     if (!isEarly) t.equal(services[0].nodes.length, 3)
     await simulation.run(500)

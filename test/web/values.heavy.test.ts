@@ -308,7 +308,8 @@ for (const [by, ms] of [
     await simulation.run(ms / 3)
     simulation.resume(host)
     await simulation.run(30_000)
-    const [level, steady] = [points('level', now), points('steady', now)]
+    const level = points('level', now)
+    const steady = points('steady', now)
     t.same(
       [level, steady].map((line) => line.map(([, number]) => number)),
       [
@@ -659,7 +660,8 @@ for (const [kind, names] of [
         simulation.disk('m1').restore(simulation.disk('m0').snapshot())
       }
 
-      const [one, other] = [await boot(0, 900), await boot(1, 100)]
+      const one = await boot(0, 900)
+      const other = await boot(1, 100)
       await simulation.run(20_000)
       simulation.crash(one, { by: 'power' })
       await simulation.run(apartMs + 2_000)

@@ -18,7 +18,9 @@ export interface BareMeshTask {
   readonly port: number
 }
 
-const [GREETING, READY, HELLO] = [Buffer.alloc(64), Buffer.alloc(60), Buffer.alloc(100)]
+const GREETING = Buffer.alloc(64)
+const READY = Buffer.alloc(60)
+const HELLO = Buffer.alloc(100)
 
 const { first, count, total, port }: BareMeshTask = JSON.parse(process.argv[2] ?? '{}')
 const members = Array.from({ length: count }, (_, index) => first + index)
@@ -46,10 +48,8 @@ function finish(): void {
   tell('complete', { cpuMs: (user + system) / 1_000 })
 }
 
-const [CALLER, LISTENER] = [
-  [GREETING, READY, HELLO],
-  [GREETING, READY],
-]
+const CALLER = [GREETING, READY, HELLO]
+const LISTENER = [GREETING, READY]
 process.on('uncaughtException', fail)
 addBallast()
 await age(visitSockets)

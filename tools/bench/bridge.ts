@@ -113,7 +113,8 @@ async function rateOf({ connect }: Trial, sender: Program): Promise<number> {
   // A PUBLISH of MQTT 3.1.1 has a type, two lengths of two bytes each, the topic and the payload.
   const batchBytes = WINDOW.messages * (5 + SHOUT_TOPIC.length + SHOUT_BYTES)
   const { stream } = client
-  let [bytes, batches] = [0, 0]
+  let bytes = 0
+  let batches = 0
   const grant = () => {
     const allowed = Math.min(Math.floor(bytes / batchBytes) + WINDOW.batches, settings.shouts)
     for (; batches < allowed; batches++) sender.tell('send', WINDOW.messages)

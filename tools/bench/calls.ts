@@ -110,7 +110,8 @@ async function measure(): Promise<void> {
   // The first round warms up.
   for (let round = 0; round <= ROUNDS; round++) {
     for (const [name, { count, run }] of Object.entries(cases)) {
-      const [begunAt, usedBefore] = [performance.now(), await usedBy(child)]
+      const begunAt = performance.now()
+      const usedBefore = await usedBy(child)
       await run()
       const us = (performance.now() - begunAt) * 1_000
       const usedUs = (await usedBy(child)) - usedBefore

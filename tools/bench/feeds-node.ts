@@ -49,7 +49,8 @@ async function keepInFlight(send: () => Promise<unknown>, isOver: () => boolean)
 
 /** Entries a second. */
 async function rateOf(send: () => Promise<unknown>, ms: number): Promise<number> {
-  const [begunAt, before] = [performance.now(), sentCount]
+  const begunAt = performance.now()
+  const before = sentCount
   await keepInFlight(send, () => performance.now() > begunAt + ms)
   return (1_000 * (sentCount - before)) / (performance.now() - begunAt)
 }

@@ -87,7 +87,8 @@ async function oneToOne(file: string, ...args: string[]): Promise<[FilesReport, 
   const publisher = start(0, 'share', file)
   await until(publisher, 'ready')
   const receiver = start(1, 'fetch', 'to', ...args)
-  const [got, sent] = [await until(receiver, 'done'), await until(publisher, 'asked')]
+  const got = await until(receiver, 'done')
+  const sent = await until(publisher, 'asked')
   await Promise.all([publisher, receiver].map(kill))
   shell(`diff -rq ${file} to/${file}; rm -r to`)
   return [got, sent]

@@ -14,7 +14,8 @@ const LATE_MS = 100
 /** The delay of each whisper. It is infinite for those that an exit has lost. */
 async function measureDelaysMs(loss: number, seed: number): Promise<number[]> {
   const simulation = new Simulation({ seed })
-  const [ada, bob] = [simulation.createLyre(), simulation.createLyre()]
+  const ada = simulation.createLyre()
+  const bob = simulation.createLyre()
   await Promise.all([ada.start(), bob.start()])
   await simulation.runUntil(Promise.all([ada.waitForPeers(1), bob.waitForPeers(1)]))
   const startedAt = simulation.now

@@ -32,7 +32,8 @@ async function measure(folder: string, networkKey: string | undefined): Promise<
   if (networkKey !== undefined) await initDevices({ networkKey, name: 'bench' })
   const nodeOf = (name: string) =>
     createLyre({ ...LOOPBACK, networkKey, state: join(folder, name) })
-  const [writer, newcomer] = [nodeOf('writer'), nodeOf('newcomer')]
+  const writer = nodeOf('writer')
+  const newcomer = nodeOf('newcomer')
   try {
     const written = await openMap(writer, 'doors', { findMs: 0 })
     await time('write', async () => {
@@ -53,7 +54,8 @@ async function measure(folder: string, networkKey: string | undefined): Promise<
 
 async function time<Result>(name: string, act: () => Promise<Result>): Promise<Result> {
   const delay = monitorEventLoopDelay()
-  const [startedAt, before] = [performance.now(), process.cpuUsage()]
+  const startedAt = performance.now()
+  const before = process.cpuUsage()
   delay.enable()
   const result = await act()
   delay.disable()

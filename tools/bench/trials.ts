@@ -223,7 +223,8 @@ export async function launchTrial({ lyre = '' }: Contestant): Promise<Values> {
     })
   const extras: Values[] = []
   while (extras.length < LAUNCHES) {
-    const [bare, sensor] = [await launch(), await launch(entry)]
+    const bare = await launch()
+    const sensor = await launch(entry)
     extras.push({ ms: sensor.ms - bare.ms, 'rss MiB': (sensor.bytes - bare.bytes) / 2 ** 20 })
   }
   return mediansOf(extras)

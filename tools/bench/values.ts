@@ -54,7 +54,8 @@ async function measure(): Promise<void> {
       })
     })
 
-    const [startedAt, before] = [performance.now(), process.cpuUsage()]
+    const startedAt = performance.now()
+    const before = process.cpuUsage()
     await newcomer.start()
     for (const owner of owners) newcomer.requirePeer(owner)
     await complete

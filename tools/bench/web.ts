@@ -40,7 +40,8 @@ for (const [index, node] of nodes.entries()) {
 }
 await host.waitForPeers(NODES, { timeoutMs: 60_000 })
 const begunAt = performance.now()
-let [shouts, changes] = [0, 0]
+let shouts = 0
+let changes = 0
 // A late timer catches up, so that a busy machine does not lower the load.
 const talking = setInterval(() => {
   const seconds = (performance.now() - begunAt) / 1_000

@@ -60,7 +60,8 @@ function countMessages(bytes: Uint8Array): number {
 async function measureIdle(count: number, wifi?: WifiOption) {
   const simulation = new Simulation({ seed: 1, wifi })
   await startAll(simulation, create(simulation, count), wifi === undefined ? 0 : undefined)
-  let [messages, exits] = [0, 0]
+  let messages = 0
+  let exits = 0
   simulation.observe({
     octets: ({ type, bytes }) => {
       if (type === 'written') messages += countMessages(bytes)
@@ -80,7 +81,9 @@ async function measureSensors(wifi: WifiOption): Promise<string> {
   const displays = create(simulation, DISPLAYS)
   const sensors = create(simulation, NODES, SENSOR_OPTIONS)
 
-  let [readings, prompt, exits] = [0, 0, 0]
+  let readings = 0
+  let prompt = 0
+  let exits = 0
   for (const display of displays) {
     display.on('value', ({ value }) => {
       if (typeof value === 'number' && simulation.now - value <= PROMPT_MS) prompt++

@@ -46,7 +46,8 @@ interface Options extends Choice {
 /** @returns whether the part has passed. */
 async function runPart(name: SheetName, options: Options): Promise<boolean> {
   const { isSaving, worse, build, only } = options
-  const [part, path] = [PARTS[name], join(ROOT, pathOf(name))]
+  const part = PARTS[name]
+  const path = join(ROOT, pathOf(name))
   let sheet: Sheet = JSON.parse(readFileSync(path, 'utf8'))
 
   const here = part.surroundings?.()

@@ -14,7 +14,8 @@ export function updateSheet(
 ): Sheet {
   const entries = new Map(Object.entries(sheet.figures))
   for (const [name, verdict] of verdicts) {
-    const [entry, value] = [entries.get(name), figures[name]]
+    const entry = entries.get(name)
+    const value = figures[name]
     if (value === undefined) entries.delete(name)
     else entries.set(name, entry ? updateEntry(entry, value, verdict, worse) : { budget: value })
   }

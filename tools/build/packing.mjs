@@ -5,7 +5,8 @@
 
 import { existsSync, readFileSync, renameSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 
-const [MANIFEST, KEPT] = ['package.json', 'package.json.kept']
+const MANIFEST = 'package.json'
+const KEPT = 'package.json.kept'
 
 if (process.argv[2] === 'after') {
   if (existsSync(KEPT)) renameSync(KEPT, MANIFEST)

@@ -80,7 +80,8 @@ function drawCall(random: Random): Frames {
   ]
   const value = [data, bytes, isExact ? random.pick(beyond) : null].slice(random.below(3))
 
-  const [id, running] = [random.u32(), random.below(9)]
+  const id = random.u32()
+  const running = random.below(9)
   const message = random.pick<CallMessage>([
     { type: 'call', id, service: 'a', method: 'b', value, isIdempotent: random.once(2), isExact },
     { type: 'result', id, running, value, isExact },

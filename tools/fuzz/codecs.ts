@@ -219,7 +219,8 @@ export const framesTarget: Target = {
   begin: (random, tally) => new FramesTrial(random, tally),
   replay: (octets) => {
     for (const bytesMax of [100, 70_000]) {
-      const [whole, each] = [new Reading(bytesMax), new Reading(bytesMax)]
+      const whole = new Reading(bytesMax)
+      const each = new Reading(bytesMax)
       whole.add(octets)
       const filled = new Reading(bytesMax)
       for (const octet of octets) each.add(Uint8Array.of(octet))

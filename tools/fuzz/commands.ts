@@ -44,7 +44,8 @@ function targetOf(name: string, draw: (random: Random) => JsonLine, play: Play):
         },
         async end(random) {
           const simulation = new Simulation({ seed: random.below(1_000) })
-          const [lyre, ada] = [simulation.createLyre(), simulation.createLyre({ name: 'ada' })]
+          const lyre = simulation.createLyre()
+          const ada = simulation.createLyre({ name: 'ada' })
           startPeer(ada)
 
           await simulation.runUntil(Promise.all([lyre.start(), ada.start()]))
@@ -91,7 +92,8 @@ function drawNodeCommand(random: Random): JsonLine {
 
 function drawPipeCommand(random: Random): JsonLine {
   if (random.once(2)) return drawNodeCommand(random)
-  const [id, value] = [random.below(9), drawData(random)]
+  const id = random.below(9)
+  const value = drawData(random)
   const call = `echo.${random.pick(['all', 'each', 'never', 'then'])}`
   return random.pick<JsonLine>([
     { call, args: [value], id, peer: 'ada', timeoutMs: 50, idempotent: random.once(2) },
@@ -107,7 +109,8 @@ function drawPipeCommand(random: Random): JsonLine {
 function drawTabCommand(random: Random): JsonLine {
   if (random.once(2)) return drawNodeCommand(random)
 
-  const [id, isExact] = [random.below(9), random.once(2)]
+  const id = random.below(9)
+  const isExact = random.once(2)
   const method = random.pick(['all', 'each', 'never', 'then'])
   const options = { timeoutMs: 50, findMs: 50, peer: 'ada' }
   const call = {
@@ -175,7 +178,9 @@ async function playTab(
   })
 
   const open = new Map<number, string>()
-  let [stream, seen, first] = ['', 0, 1]
+  let stream = ''
+  let seen = 0
+  let first = 1
   tabs.addStream((event) => {
     const data = JSON.parse(Buffer.from(event).toString().slice('data:'.length))
     stream = data.stream ?? stream

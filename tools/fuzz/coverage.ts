@@ -80,7 +80,9 @@ function coverageOf({ url, functions }: Script): FileCoverage {
 
 /** The number of lines with a word, and how many of those were run, at least partly. */
 function linesOf(text: string, run: Uint8Array): Count {
-  let [all, reached, offset] = [0, 0, 0]
+  let all = 0
+  let reached = 0
+  let offset = 0
   for (const line of text.split('\n')) {
     const start = offset
     offset += line.length + 1

@@ -120,7 +120,8 @@ export const devicesTarget: Target = statelessTarget('devices', (random, tally) 
   }
 
   const list = listOf(ENTRIES.slice(0, random.below(3)))
-  const [client, server] = [sideOf('client', listOf(ENTRIES)), sideOf('server', list)]
+  const client = sideOf('client', listOf(ENTRIES))
+  const server = sideOf('server', list)
   let turnsLeft = random.below(8)
   attempt(() => {
     for (const [from, to] of [

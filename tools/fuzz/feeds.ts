@@ -94,10 +94,8 @@ class FeedsTrial implements Trial {
 
   constructor(random: Random, tally: Tally) {
     const position = this.#position
-    const [branchPositionsOf, anchor] = [
-      position.branchPositionsOf.bind(position),
-      position.anchor.bind(position),
-    ]
+    const branchPositionsOf = position.branchPositionsOf.bind(position)
+    const anchor = position.anchor.bind(position)
     this.#tally = tally
     this.#base = random.pick(BASES)
     this.#scheduler = new FetchScheduler(
@@ -107,7 +105,8 @@ class FeedsTrial implements Trial {
   }
 
   step(random: Random): void {
-    const [kind, peer] = [random.below(13), random.pick(PEERS)]
+    const kind = random.below(13)
+    const peer = random.pick(PEERS)
     if (kind === 0) this.#scheduler.handleExit(peer, this.#now)
     else if (kind === 1) this.#now += random.below(random.once(4) ? 100_000 : 4_000)
     else if (kind === 2) {

@@ -86,7 +86,8 @@ t.test('a failing case is reduced, and fails again', async (t) => {
 t.test('a case is the same in each run', async (t) => {
   for (const target of TARGETS) {
     const at = { seed: 3, number: numberOf(target, 1) }
-    const [first, second] = [await storyOf(at), await storyOf(at)]
+    const first = await storyOf(at)
+    const second = await storyOf(at)
     t.ok(first.length > 0)
     t.same(first, second, target.name)
     t.not((await storyOf({ ...at, seed: 4 })).join(), first.join(), `${target.name}, another seed`)

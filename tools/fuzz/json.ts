@@ -102,7 +102,8 @@ function isSame(read: unknown, right: unknown): boolean {
     )
   }
   if (typeof read !== 'object' || read === null) return Object.is(read, right)
-  const [items, others] = [Object.entries(read), Object.entries(right as object)]
+  const items = Object.entries(read)
+  const others = Object.entries(right as object)
   return (
     items.length === others.length &&
     items.every(

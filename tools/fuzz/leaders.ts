@@ -50,7 +50,8 @@ class LeadersTrial implements Trial {
     const kind = random.below(32)
     if (kind === 0) this.#contender.resign(this.#now)
     else if (kind === 1) {
-      const [term, hasRival] = [random.below(8), random.once(4)]
+      const term = random.below(8)
+      const hasRival = random.once(4)
       this.#voter.handleTerm(term)
       this.#contender.handleConstraints({ term, hasRival, isBarred: hasRival || random.once(4) })
     } else if (kind < 6) this.#voter.handleSaved()

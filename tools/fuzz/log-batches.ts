@@ -14,7 +14,9 @@ export const logBatchesTarget: Target = statelessTarget('log-batches', (random, 
   const collector = new LogCollector({ level: 'info', holdMs: 0, heldMax: 100, nodesMax: 2 })
   for (let now = 0; now < 4; now++) {
     const entries = Array.from({ length: random.below(5) }, () => {
-      const [level, sequence, ageMs] = [1 + random.below(2), 1 + random.below(9), random.u32()]
+      const level = 1 + random.below(2)
+      const sequence = 1 + random.below(9)
+      const ageMs = random.u32()
       if (random.once(3)) return { type: 'gap', ageMs, level, sequence, count: 2 } as const
       const rest = { event: 16, timeMs: 1, peer: undefined, group: '', text: '', fields: undefined }
       const octets = encodeLog({ version: 2, level, sequence, ...RUN, ...rest })

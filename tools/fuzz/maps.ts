@@ -93,7 +93,9 @@ class MapsTrial implements Trial {
   }
 
   step(random: Random): void {
-    const [kind, peer, replica] = [random.below(24), random.pick(PEERS), this.#replica]
+    const kind = random.below(24)
+    const peer = random.pick(PEERS)
+    const replica = this.#replica
     if (kind === 0) replica.handleExit(peer, this.#now)
     else if (kind === 1) replica.handleEnter(peer)
     else if (kind === 2) replica.handleSaved(this.#table.changeCount)
@@ -213,7 +215,9 @@ function headFrom(random: Random): Head {
 }
 
 function entryOf(random: Random): Entry {
-  const [key, value, drawn] = [random.pick(KEYS), dataOf(random), headFrom(random)]
+  const key = random.pick(KEYS)
+  const value = dataOf(random)
+  const drawn = headFrom(random)
   const head = value === undefined ? { ...drawn, expiresMs: 0 } : drawn
   const entry = createEntry(sha256, { key, head, value }, 0, sign)
   return head.expiresMs > 0 && random.once(4) ? expiredFormOf(sha256, entry) : entry

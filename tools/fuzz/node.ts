@@ -105,7 +105,8 @@ class Talk {
     const wanted = contentOf(this.#heardCount++)
     expect(content.length === wanted.length, `message ${this.#heardCount} has all its frames`)
     for (let index = 0; index < wanted.length; index++) {
-      const [came, said] = [content[index], wanted[index]] as [Uint8Array, Uint8Array]
+      const came = content[index] as Uint8Array
+      const said = wanted[index] as Uint8Array
       if (came.length !== said.length || came[0] !== said[0] || came.at(-1) !== said.at(-1)) {
         throw new Error(`does not hold: message ${this.#heardCount} came as it was said`)
       }
@@ -172,7 +173,8 @@ class NodeTrial implements Trial {
   }
 
   async #begin(): Promise<void> {
-    const [victim, honest] = [this.#victim, this.#honest]
+    const victim = this.#victim
+    const honest = this.#honest
     for (const type of EVENT_TYPES) victim.on(type, (event: LyreEvent) => this.#hear(event))
     for (const type of ['whisper', 'shout'] as const) {
       honest.on(type, ({ content }) => this.#toHonest.hear(content))
@@ -233,7 +235,8 @@ class NodeTrial implements Trial {
     }
     this.#world.pass(QUIET_MS)
 
-    const [victim, honest] = [this.#victim, this.#honest]
+    const victim = this.#victim
+    const honest = this.#honest
     this.#talkBoth()
     this.#world.run()
     this.#toVictim.end()
@@ -295,7 +298,8 @@ class NodeTrial implements Trial {
   }
 
   #talkBoth(): void {
-    const [victim, honest] = [this.#victim, this.#honest]
+    const victim = this.#victim
+    const honest = this.#honest
     expect(honest.whisper(victim.uuid, this.#toVictim.say()) === 1, 'the node is there')
     expect(victim.whisper(honest.uuid, this.#toHonest.say()) === 1, 'the honest peer is there')
   }

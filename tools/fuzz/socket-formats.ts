@@ -84,7 +84,8 @@ export const topicsTarget: Target = {
 }
 
 export const plainTarget: Target = statelessTarget('plain', (random, tally) => {
-  const [username, password] = [topicOf(random), new Uint8Array(random.pick([0, 8, 255]))]
+  const username = topicOf(random)
+  const password = new Uint8Array(random.pick([0, 8, 255]))
   const client = new PlainClient(new NullMechanism({ socketType: 'REQ' }), username, password)
   const server = new PlainServer(new NullMechanism({ socketType: 'REP' }))
   const isWhole = [1, 2].every(

@@ -138,7 +138,8 @@ class PatternTrial implements Trial {
   }
 
   #subscribe(random: Random, { pipe, topics }: Peer): void {
-    const [type, topic] = [random.once(3) ? 'cancel' : 'subscribe', topicOf(random)] as const
+    const type = random.once(3) ? 'cancel' : 'subscribe'
+    const topic = topicOf(random)
     topics[type === 'cancel' ? 'delete' : 'add'](fromUtf8(topic))
     expect(this.#pattern.handleSubscription(pipe, { type, topic }), 'a few topics are accepted')
   }

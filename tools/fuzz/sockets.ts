@@ -14,7 +14,8 @@ import { SocketWorld } from './socket-world.ts'
 import { expect, type Tally, type Target, type Trial } from './trial.ts'
 
 const PEERS_MAX = 4
-const [BOUND, DIALLED] = ['tcp://127.0.0.1:1', 'tcp://127.0.0.1:2']
+const BOUND = 'tcp://127.0.0.1:1'
+const DIALLED = 'tcp://127.0.0.1:2'
 /** Longer than each timeout of a case. */
 const LONG_MS = 60_000
 
@@ -65,7 +66,8 @@ class SocketTrial implements Trial {
   }
 
   async end(): Promise<void> {
-    const [world, random] = [this.#world, new Random()]
+    const world = this.#world
+    const random = new Random()
     for (const seed of this.#seeds) {
       this.#act(random.seed(seed, 0, 0))
       await world.pass(random.once(16) ? random.below(random.once(16) ? LONG_MS : 400) : 0)

@@ -87,7 +87,9 @@ export async function playTab(link: string, count: number): Promise<number> {
 
   const progress = new Progress()
   const head = { tab: randomBytes(16).toString('hex'), isNew: true, stream: '', seen: 0, first: 1 }
-  let [newsCount, replyCount, failedCount] = [0, 0, 0]
+  let newsCount = 0
+  let replyCount = 0
+  let failedCount = 0
 
   const lines = createInterface({ input: events }).on('error', () => {})
   lines.on('line', (text) => {

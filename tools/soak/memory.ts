@@ -34,7 +34,8 @@ export async function memorySoak(
   report: (uses: Uses, round: number) => void,
 ): Promise<string[]> {
   const folder = mkdtempSync(join(tmpdir(), 'lyre-soak-'))
-  const [key, port] = [join(folder, 'key'), String(beaconPort)]
+  const key = join(folder, 'key')
+  const port = String(beaconPort)
   writeFileSync(key, (await createNetworkKey()).format(), { mode: 0o600 })
 
   const probe = new URL('dist-soak/tools/soak/probe.js', ROOT)

@@ -50,7 +50,8 @@ export function writeRangeHead(
 function readRange(text: string, bytes: number): Part | undefined {
   const [, first, last] = /^bytes=[\s,]*(\d*)-(\d*)[\s,]*$/i.exec(text) ?? []
   if (first) {
-    const [start, end] = [Number(first), last ? Number(last) : Number.POSITIVE_INFINITY]
+    const start = Number(first)
+    const end = last ? Number(last) : Number.POSITIVE_INFINITY
     return end < start ? undefined : { start, length: Math.min(end + 1, bytes) - start }
   }
   // Ignore a suffix range of an empty file: it means the whole file, but Content-Range cannot express an empty range.

@@ -29,7 +29,8 @@ function readRow(name: string): ProcessRow[] {
   // Parse from the last `)`, because the program name before it may contain any character.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   const [state, parent, group, session] = fields
-  const [threadCount, startedAt] = [fields[17], fields[19]]
+  const threadCount = fields[17]
+  const startedAt = fields[19]
   // Skip zombies, which a container without init never reaps. State Z with several threads means that only the main thread has ended.
   if (stat === '' || (state === 'Z' && Number(threadCount) <= 1)) return []
   return [

@@ -55,7 +55,8 @@ export class ProcessTree {
    * @returns the pids that survive, because they belong to another user.
    */
   kill(): number[] {
-    const [tried, refused] = [new Set<string>(), [] as number[]]
+    const tried = new Set<string>()
+    const refused: number[] = []
     for (let round = 0; round < KILL_ROUNDS_MAX; round++) {
       const fresh = (this.#members() ?? []).filter(({ id }) => !tried.has(id))
       if (round === 0) signalGroup(this.#pid, 'SIGKILL')

@@ -96,7 +96,8 @@ export function describeLookalikes(lyre: Lyre, group: string): string[] {
     .filter((other) => other !== group && fold(other) === fold(group))
     .slice(0, LOOKALIKES_MAX)
     .map((other) => {
-      const [name, count] = [sanitize(other), peopleIn(lyre, other).length]
+      const name = sanitize(other)
+      const count = peopleIn(lyre, other).length
       return `${name} is a different room (others there: ${count}); if you meant it, type /part and /join ${name}`
     })
 }

@@ -42,7 +42,8 @@ export async function visitWhenFree(
  */
 export async function startWhenFree(visit: Visit, feed: string, waitMs: number): Promise<void> {
   const { lyre, network, signal, warn } = visit
-  let [inUseMessage, lateAt] = ['', 0]
+  let inUseMessage = ''
+  let lateAt = 0
   for (;;) {
     try {
       await lyre.start({ signal })

@@ -226,7 +226,10 @@ export class Fetches {
   }
 
   #sum() {
-    let [bytes, total, holders, isChecking] = [0, 0, 0, false]
+    let bytes = 0
+    let total = 0
+    let holders = 0
+    let isChecking = false
     for (const { progress } of this.#running.values()) {
       bytes += progress.bytes
       total += progress.total

@@ -59,7 +59,8 @@ export class FleetReport {
 
   /** Writes the final JSON line. */
   writeResult(fleet: readonly FleetMember[], { isSuccess: ok, missing }: GoalStatus): void {
-    const [{ id }, members] = [this.#share, fleet.map(jsonOf)]
+    const { id } = this.#share
+    const members = fleet.map(jsonOf)
     this.#visit.printJson({ event: 'fleet', time: Date.now(), id, ok, members, missing })
   }
 

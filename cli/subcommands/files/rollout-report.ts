@@ -199,7 +199,8 @@ export class RolloutReport {
     if (now === former) return now
 
     printJson({ event: 'machine', time: Date.now(), id, ...jsonOf(machine) })
-    const [name, total] = [sanitize(peer.name), machines.length + missing.length]
+    const name = sanitize(peer.name)
+    const total = machines.length + missing.length
     if (former === undefined && !isStaged) {
       print(
         `${name} runs an earlier Lyre, or fetches without --atomic: it gets the version in the last stage, without probation${data.length > 0 ? ', and does not remember --data' : ''}`,

@@ -198,7 +198,8 @@ export class LiveDatabase {
     if (opened === undefined) return
 
     const { database, descriptor } = opened
-    const [[file, wal], [former, formerWal]] = [this.#statFiles(), this.#files]
+    const [file, wal] = this.#statFiles()
+    const [former, formerWal] = this.#files
     const isSame = file?.ino === former?.ino
     const bytes = file?.size ?? 0
     const isCut = isSame && bytes < (former?.size ?? 0) && !database.hasShrunkTo(bytes)

@@ -65,7 +65,8 @@ export function importLogs(settings: ImportSettings, io: ProcessIo, path: string
   return perform(settings, io, async ({ print, printJson, printError, warn, signal }) => {
     const database = LogDatabase.open(sqlite)
     const failures = trackFailures(printError)
-    let [records, added] = [0, 0]
+    let records = 0
+    let added = 0
     try {
       const bar = new ProgressLine({ shown: true })
       const options = { bar, printError: failures.printError, warn, signal, target: sqlite }

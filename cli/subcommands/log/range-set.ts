@@ -18,7 +18,8 @@ export class Ranges {
     const added = this.lacking(range)
     if (added.length === 0) return added
     const [from, end] = range
-    const [low, high] = [this.#countUpTo(from - 1), this.#countUpTo(end)]
+    const low = this.#countUpTo(from - 1)
+    const high = this.#countUpTo(end)
     const edges = [...(low % 2 === 0 ? [from] : []), ...(high % 2 === 0 ? [end] : [])]
     this.#edges.splice(low, high - low, ...edges)
     return added
@@ -27,7 +28,7 @@ export class Ranges {
   /** The parts of a range that are not in the set. */
   lacking([from, end]: Range): Range[] {
     const parts: Range[] = []
-    for (let [index, at] = [this.#countUpTo(from), from]; at < end; index++) {
+    for (let index = this.#countUpTo(from), at = from; at < end; index++) {
       const next = Math.min(end, this.#edges[index] ?? end)
       if (index % 2 === 0) parts.push([at, next])
       at = next
@@ -44,7 +45,8 @@ export class Ranges {
 
   /** How many edges are at most this number. The count is odd if the number is in the set. */
   #countUpTo(number: number): number {
-    let [low, high] = [0, this.#edges.length]
+    let low = 0
+    let high = this.#edges.length
     while (low < high) {
       const middle = (low + high) >> 1
       if ((this.#edges[middle] as number) <= number) low = middle + 1

@@ -307,7 +307,8 @@ function reportOf(nodes: readonly NodeStats[]): string {
   const rows = nodes.map((node) => {
     const { name, id, fromMs, toMs, records, rate, peak, levels, lost, restarts, flaps } = node
     const times = [fromMs, toMs].map((at) => (Number.isFinite(at) ? formatTime({ at, now }) : ''))
-    const [error = 0, warning = 0] = [levels.get('error'), levels.get('warning')]
+    const error = levels.get('error') ?? 0
+    const warning = levels.get('warning') ?? 0
     const counts = [peak, error, warning, lost, restarts, flaps].map(String)
     return [labelOf(name) || shortOf(id), id, ...times, String(records), rate.toFixed(1), ...counts]
   })

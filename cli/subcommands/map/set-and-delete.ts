@@ -143,7 +143,8 @@ async function change(
   const reached = await reachMap(context, name, settings.wait)
   const { map, unruled } = reached
 
-  const [[entry], [stranded]] = [map.entries(key), strandedOf(unruled, key)]
+  const [entry] = map.entries(key)
+  const [stranded] = strandedOf(unruled, key)
   const previous = entry?.value
   const leftMs = entry?.expiresInMs ?? stranded?.expiresInMs
   if (value !== undefined && expiresMs === undefined && leftMs !== undefined) {

@@ -165,7 +165,8 @@ async function reviewMap(
     value === undefined ? isDecided : isChosen(keepEntries, map.name, key)
   const isDropped = (entry: ReviewedEntry) =>
     !isKept(entry) && isChosen(dropEntries, map.name, entry.key)
-  const [kept, dropped] = [open.filter(isKept), open.filter(isDropped)]
+  const kept = open.filter(isKept)
+  const dropped = open.filter(isDropped)
   const left = open.filter((entry) => !isKept(entry) && !isDropped(entry))
 
   if (kept.length + dropped.length > 0) {

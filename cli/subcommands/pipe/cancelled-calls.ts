@@ -37,7 +37,8 @@ export class CancelledCalls {
   add(id: number, method: SingleMethod): void {
     if (method.cancelTimeoutMs === 0) return
     const now = this.#lyre.clock.now()
-    const [warnAt, endAt] = [now + WARN_MS, now + method.cancelTimeoutMs]
+    const warnAt = now + WARN_MS
+    const endAt = now + method.cancelTimeoutMs
     const call: CancelledCall = { id, method, warnAt, endAt, wake: undefined }
     this.#byId.set(id, call)
     this.#byMethod.set(method.name, call)

@@ -136,7 +136,8 @@ export function jsonOf(
 
 /** Virtual time, as 00:13:07.412. */
 export function instant(ms: number, { withMs = true } = {}): string {
-  const [hours, minutes] = [Math.floor(ms / 3_600_000), Math.floor(ms / 60_000) % 60]
+  const hours = Math.floor(ms / 3_600_000)
+  const minutes = Math.floor(ms / 60_000) % 60
   const rest = Math.floor(ms / 1_000) % 60
   const text = [hours, minutes, rest].map((number) => String(number).padStart(2, '0')).join(':')
   return withMs ? `${text}.${String(Math.floor(ms) % 1_000).padStart(3, '0')}` : text

@@ -235,7 +235,10 @@ export class SimRunner {
     }
     const linesOf = (text: string) => text.trimEnd().split('\n')
 
-    const [trace, capture, archive, page] = [this.#trace, this.#capture, this.#archive, this.#page]
+    const trace = this.#trace
+    const capture = this.#capture
+    const archive = this.#archive
+    const page = this.#page
     return {
       progress: (progress) => this.#showRun(progress),
       streams: {

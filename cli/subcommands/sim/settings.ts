@@ -341,7 +341,8 @@ function parseWifi(text: string): RunWifi {
 
 function parseSeeds(text: string): Seeds {
   const [, from = '1', to = ''] = /^(?:(\d+)\.\.)?(\d+)$/.exec(text) ?? []
-  const [first, last] = [Number(from), Number(to)]
+  const first = Number(from)
+  const last = Number(to)
   if (to !== '' && first <= last && last <= Number.MAX_SAFE_INTEGER) return { first, last }
   throw new InvalidArgumentError('Seeds are FIRST..LAST, such as 1..500, or a count.')
 }

@@ -194,10 +194,8 @@ async function acknowledge(visit: Visit, watch: StatusWatch, waitMs: number): Pr
   watch.acknowledge()
   const endAt = network.now + waitMs
   while (nodesWithLosses().length > 0 && network.now < endAt) await pause(POLL_MS)
-  const [left, done] = [
-    nodesWithLosses(),
-    before.filter((name) => !nodesWithLosses().includes(name)),
-  ]
+  const left = nodesWithLosses()
+  const done = before.filter((name) => !nodesWithLosses().includes(name))
   if (before.length === 0) print('No node reports a loss.')
   if (done.length > 0) print(`Acknowledged the losses of ${done.join(', ')}.`)
   if (left.length === 0) return true

@@ -100,7 +100,8 @@ export async function* readCapture(
   file: string,
   damaged: (damage: Damage) => void = () => {},
 ): AsyncGenerator<Captured> {
-  let [isCapture, isEmpty] = [false, true]
+  let isCapture = false
+  let isEmpty = true
   const parse = (text: string) => {
     const line = parseSavedObject(text, LINE_BYTES_MAX)
     return isCaptured(line) ? line : headOf(file, line)

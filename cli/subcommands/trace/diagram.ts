@@ -111,9 +111,11 @@ export class Diagram {
     const cells = [...' '.repeat(COLUMN_WIDTH * this.#columns.length)]
     const middle = (column: number) => column * COLUMN_WIDTH + COLUMN_WIDTH / 2
     for (const column of this.#columns.keys()) cells[middle(column)] = '|'
-    const [from, to] = [this.#columnOf(of.from), this.#columnOf(of.to)]
+    const from = this.#columnOf(of.from)
+    const to = this.#columnOf(of.to)
     if (from >= 0 && to >= 0 && from !== to) {
-      const [left, right] = [middle(Math.min(from, to)) + 1, middle(Math.max(from, to)) - 1]
+      const left = middle(Math.min(from, to)) + 1
+      const right = middle(Math.max(from, to)) - 1
       cells.fill(of.arrow, left, right + 1)
       if (from < to) cells[right] = '>'
       else cells[left] = '<'

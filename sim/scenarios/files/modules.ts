@@ -88,7 +88,9 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
 
   module(name: string): unknown {
     return this.#once(name, () => {
-      const [machine, { files }, { process }] = [this.#machine, this.#sources, this]
+      const machine = this.#machine
+      const { files } = this.#sources
+      const { process } = this
       if (name === META_RESOLVE) return (given: string, from: string) => this.#urlOf(given, from)
       if (name === IMPORT_JSON) return (path: string) => this.#json(path, 'ERR_MODULE_NOT_FOUND')
       if (name === 'node:fs') return createNodeFs(machine, files)

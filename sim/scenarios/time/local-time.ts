@@ -51,7 +51,8 @@ export function withoutLocalTime(args: unknown[]): unknown[] {
 /** Patches the local-time methods of `Date` and `Intl`. Call it only once. */
 export function replaceLocalTime(): void {
   for (const field of FIELDS) {
-    const [get, set] = [methodOf(`getUTC${field}`), methodOf(`setUTC${field}`)]
+    const get = methodOf(`getUTC${field}`)
+    const set = methodOf(`setUTC${field}`)
     replaceMethod(`get${field}`, (zone, date) => get.call(localOf(zone, date)))
     replaceMethod(`getUTC${field}`, (_, date) => get.call(date))
     if (field === 'Day') continue
@@ -91,7 +92,8 @@ function replaceMethod(
   key: string,
   virtual: (zone: TimeZone, date: Date, args: unknown[]) => unknown,
 ): void {
-  const [real, isCalendar] = [methodOf(key), CALENDAR.test(key)]
+  const real = methodOf(key)
+  const isCalendar = CALENDAR.test(key)
   const reading = READINGS.get(key.replace('UTC', ''))
   function either(this: Date, ...args: unknown[]): unknown {
     if (isCalendar) noteDate()

@@ -138,7 +138,8 @@ export class SimulatedCalls implements FileCalls {
     const source = this.#existing(from, false)
     const target = find(this.#volume.root, to, false)
     if (to.endsWith('/') && !(source.entry instanceof FolderEntry)) throw new DiskError('ENOTDIR')
-    const [{ entry }, { entry: replaced }] = [source, target]
+    const { entry } = source
+    const { entry: replaced } = target
     if (entry === replaced) return
     if (source.name === '' || target.name === '') throw new DiskError('EBUSY')
     if (target.steps.some(({ folder }) => folder === entry)) throw new DiskError('EINVAL')

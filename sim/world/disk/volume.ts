@@ -150,7 +150,8 @@ export class Volume {
 
   /** Copies all entries, and returns a function that replaces the contents of a disk with that copy. */
   snapshot(): (onto: Volume) => void {
-    const [root, inodeCount] = [copyOf(this.root), this.#inodeCount]
+    const root = copyOf(this.root)
+    const inodeCount = this.#inodeCount
     return (onto) => {
       onto.#unsynced.clear()
       onto.#journal.syncAll(Number.POSITIVE_INFINITY)

@@ -24,7 +24,8 @@ export function contentionOf(senders: number): Contention {
 
 /** Solves by bisection for the probability that a sender transmits in a slot. It is a fixed point: collisions lower the attempt rate. */
 function solve(senders: number): Contention {
-  let [low, high] = [0, 1]
+  let low = 0
+  let high = 1
   for (let step = 0; step < BISECTIONS; step++) {
     const middle = (low + high) / 2
     if (attemptChance(1 - power(1 - middle, senders - 1)) > middle) low = middle

@@ -179,13 +179,15 @@ export class TcpFlow {
       ack.arrive()
       return
     }
-    const [node, purpose] = [airtimeNameOf(this.#owner.node), this.#arrivedPurpose]
+    const node = airtimeNameOf(this.#owner.node)
+    const purpose = this.#arrivedPurpose
     this.#to.channel.send(this.#to, { bytes: HEADER_BYTES, to: this.#from, node, purpose, ...ack })
   }
 
   /** Takes the receiver's pending ACK, if there is one. */
   #takeAck(): Pick<Packet, 'arrive' | 'drop'> | undefined {
-    const [number, sentUs] = [this.#arrivedNumber, this.#arrivedSentUs]
+    const number = this.#arrivedNumber
+    const sentUs = this.#arrivedSentUs
     if (number === this.#answeredNumber) return undefined
     this.#answeredNumber = number
     this.#owner.clock.set(this.#ackDelay, NEVER)

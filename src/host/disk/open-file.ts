@@ -161,7 +161,8 @@ export class OpenFile implements DiskFile {
       const other = await fs.request('open', this.#path, { flags: 'r+' }).catch(() => undefined)
       if (other === undefined) throw error
       try {
-        const [ours, theirs] = [await fs.request('fstat', file), await fs.request('fstat', other)]
+        const ours = await fs.request('fstat', file)
+        const theirs = await fs.request('fstat', other)
         if (ours.ino !== theirs.ino) throw error
         await act(other)
       } finally {

@@ -63,7 +63,8 @@ function folderOf(fs: FileSystem, given: string): Folder {
     },
     async writeSoon(name, text, options) {
       held?.renew()
-      const [path, own] = [pathIn(fs, pinned, name), Symbol(name)]
+      const path = pathIn(fs, pinned, name)
+      const own = Symbol(name)
       const isLatest = () => latest.get(name) === own
       latest.set(name, own)
       await replaceFileSoon(fs, path, text, isLatest, options).catch((error: unknown) => {

@@ -14,7 +14,9 @@ const ATTEMPTS_MAX = 10
 const PAUSE_MS_MAX = 100
 /** How long to wait for the probing thread. Only an overloaded machine takes longer to start a thread. */
 const PROBE_MS = 20_000
-const [UNKNOWN, LISTENS, ENDED] = [0, 1, 2]
+const UNKNOWN = 0
+const LISTENS = 1
+const ENDED = 2
 
 /** Worker code that connects to each socket. EAGAIN also counts as listening, because it means a full backlog, as of a frozen process. */
 const PROBE = `

@@ -28,7 +28,8 @@ export function listenAtFile(
   statSync(dirname(path))
 
   const temporary = temporaryPathOf(path)
-  const [from, to] = [resolve(temporary), resolve(path)]
+  const from = resolve(temporary)
+  const to = resolve(path)
   let inode: bigint | undefined
 
   const remove = (): void => {

@@ -65,7 +65,8 @@ export async function initDevicesAt(host: Host, options: InitOptions): Promise<F
   }
 
   const isEnforced = checkType('enforce', options.enforce, 'boolean') ?? networkKey === undefined
-  const [recovery, pair] = [signingPairOf(ciphers), signingPairOf(ciphers)]
+  const recovery = signingPairOf(ciphers)
+  const pair = signingPairOf(ciphers)
   const network = toHex(recovery.publicKey)
   const device = new OwnDevice(host, path, pair, network)
   device.prepare(ciphers)

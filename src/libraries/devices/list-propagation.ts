@@ -104,6 +104,7 @@ function spreadOf(lyre: Lyre, { gate, spreader }: DeviceNode, expected: readonly
         ({ id }) => (states.get(id) ?? (expected.includes(id) ? 'behind' : 'absent')) === state,
       )
       .map(({ name }) => name)
-  const [saved, unsaved] = [namesOf('saved'), namesOf('unsaved')]
+  const saved = namesOf('saved')
+  const unsaved = namesOf('unsaved')
   return { saved, unsaved, behind: namesOf('behind'), absent: namesOf('absent') }
 }

@@ -176,7 +176,9 @@ export class DocumentChannel {
     const handlers = this.#handlers
     if (handlers === undefined) return
     this.#handlers = undefined
-    const [scope, { name }, peers] = [this.#scope, this.#channel, this.peers()]
+    const scope = this.#scope
+    const { name } = this.#channel
+    const peers = this.peers()
     if ([...this.#traffic.values()].some(({ outbox }) => outbox.length > 0)) {
       const closing = closingOf(scope.lyre).set(name, scope)
       scope.own(() => closing.delete(name))

@@ -25,7 +25,10 @@ const STRUCTS = {
   document: 9,
   skipped: 10,
 } as const
-const [HAS_ORIGIN, HAS_RIGHT_ORIGIN, HAS_KEY, KIND_BITS] = [0x80, 0x40, 0x20, 0x1f]
+const HAS_ORIGIN = 0x80
+const HAS_RIGHT_ORIGIN = 0x40
+const HAS_KEY = 0x20
+const KIND_BITS = 0x1f
 /** XmlElement and XmlHook have a name. */
 const NAMED_TYPES = [3, 5]
 const TYPE_MAX = 6
@@ -278,7 +281,8 @@ export function costOfAwareness(
 
 /** The major types of CBOR (RFC 8949, 3.1). */
 const MAJORS = { binary: 2, text: 3, array: 4, map: 5, tag: 6 } as const
-const [ONE_BYTE, EIGHT_BYTES] = [24, 27]
+const ONE_BYTE = 24
+const EIGHT_BYTES = 27
 
 /** The estimated heap cost of a parsed CBOR value. Undefined if it is malformed or has indefinite lengths, which Automerge never writes. */
 export function costOfCbor(cbor: Uint8Array): number | undefined {

@@ -28,7 +28,8 @@ export function isAhead(summary: Uint8Array, doc: Doc): boolean {
 
 function measure(doc: Doc): { size: number; checksum: number } {
   const { sv: inserted, ds: deleted } = snapshot(doc)
-  let [size, checksum] = [0, 0]
+  let size = 0
+  let checksum = 0
   for (const [client, count] of inserted) {
     let hash = mix(mix(0, client), count)
     size += count

@@ -156,7 +156,8 @@ class FeedArchive {
   }
 
   async #write(entries: readonly FeedEntry[]): Promise<void> {
-    const [bytesMax, { used }] = [this.#bytesMax, this.#entries]
+    const bytesMax = this.#bytesMax
+    const { used } = this.#entries
     const fileBytesMax = Math.min(bytesMax * FILE_SHARE, FILE_BYTES_MAX)
     for (const files of [this.#gaps, this.#entries]) await files.rescue()
     await this.#gaps.append(this.#gapLines.splice(0), bytesMax * GAPS_SHARE, fileBytesMax / 4)

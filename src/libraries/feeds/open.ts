@@ -73,10 +73,8 @@ async function open(
   })
 
   try {
-    const [peers, position] = [
-      await PeerStates.load(store, name, accessControl),
-      await PositionFile.load(store, name),
-    ]
+    const peers = await PeerStates.load(store, name, accessControl)
+    const position = await PositionFile.load(store, name)
     const base = { scope, settings, reports, accessControl, store }
     feed = new OpenFeed({ ...base, peers, position, calls, release })
     return feed

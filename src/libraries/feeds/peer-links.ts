@@ -189,7 +189,8 @@ export class Links {
   }
 
   #greet(uuid: Uuid): void {
-    const [{ isReader, isKeeper, isTransient }, partBytesMax] = [this.#self, this.#partBytesMax]
+    const { isReader, isKeeper, isTransient } = this.#self
+    const partBytesMax = this.#partBytesMax
     this.send(uuid, {
       type: 'hello',
       isReader,

@@ -79,7 +79,8 @@ export class FeedReports {
   }
 
   handleStoreProblem(problem: StoreProblem): void {
-    const [subject, scope] = [this.feed, this.#scope]
+    const subject = this.feed
+    const scope = this.#scope
     if (problem.kind === 'damage') this.handleDamage(problem.text, '')
     else if (problem.kind === 'disk') {
       scope.emitWarning('feed-unwritten', problem.text, { topic: '' })

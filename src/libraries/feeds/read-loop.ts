@@ -278,10 +278,8 @@ export class ReadLoop {
     for (const { epochRange, epochRanges, batches } of runsOf(delivery)) {
       const finish = this.#position.open(origin, epochRanges, epochRange)
       if (this.#transient.has(origin)) this.#position.handleTransient(origin)
-      const [former, handled] = [
-        finishedIn(formerBranchPositions, epochRanges),
-        handledIn(formerBranchPositions, epochRanges),
-      ]
+      const former = finishedIn(formerBranchPositions, epochRanges)
+      const handled = handledIn(formerBranchPositions, epochRanges)
 
       for (const batch of batches) {
         // This batch predates the start, so mark all lower numbers as finished, even those that no holder has.

@@ -29,7 +29,9 @@ import { loadState } from './store/journal.ts'
 import type { Store } from './store/types.ts'
 
 /** Save delays. Peers resend this state when they connect, so it is saved rarely, and more rarely with `syncMs`, to spare an SD card. */
-const [SOON_MS, SAVE_MS, SPARING_MS] = [2_000, 30_000, 300_000]
+const SOON_MS = 2_000
+const SAVE_MS = 30_000
+const SPARING_MS = 300_000
 /** The save delay for acknowledgements of addressed entries, which a broken card cannot resend. */
 const ADDRESSED_MS = 250
 const RECIPIENTS_MAX = 1_024

@@ -140,7 +140,8 @@ export class LineFiles {
     bytesMax: number,
     fileBytesMax: number,
   ): Promise<number> {
-    let [count, bytes] = [0, 0]
+    let count = 0
+    let bytes = 0
     for (const { length } of lines) {
       const before = file.bytes + bytes
       if (before > 0 && before + length > fileBytesMax) break

@@ -38,7 +38,8 @@ export class StartPosition {
     from: ReadSettings['from'],
     moved: () => void,
   ) {
-    const [boot, uptime] = [clock.bootId(), Math.floor(clock.uptime())]
+    const boot = clock.bootId()
+    const uptime = Math.floor(clock.uptime())
     this.#position = position
     this.#clock = clock
     this.#listensUntil = from === 'now' ? uptime + GRACE_MS : 0

@@ -26,7 +26,8 @@ import type { FeedStatus, PeerFeedStatus } from './types.ts'
 const GROUP = 'lyre/feeds'
 const PUBLISH_MS = 1_000
 /** The most readers listed in a local status, and in the status that is published as a live value. */
-const [READERS_MAX, PUBLISHED_READERS_MAX] = [256, 32]
+const READERS_MAX = 256
+const PUBLISHED_READERS_MAX = 32
 const ROLES = ['writer', 'reader', 'keeper'] as const
 const RIGHT_OF_ROLE = { writer: 'append', keeper: 'keep' } as const
 
@@ -50,7 +51,8 @@ export function statusOf({ store, links, peerStates, reports }: FeedContext): Fe
   const known = new Set([...acks.all].map(({ reader }) => reader))
   const present = new Map<string, { name: string; backlog: number }>()
   for (const member of [self, ...members].filter(({ isReader }) => isReader)) {
-    const [{ key, name }, full] = [member, links.readerKeyOf(member)]
+    const { key, name } = member
+    const full = links.readerKeyOf(member)
     // Fall back to the short key, because acknowledgements from transient readers and from an earlier Lyre have no folder id.
     present.set(known.has(full) || !known.has(key) ? full : key, { name, backlog: entries })
   }

@@ -78,7 +78,8 @@ async function stepsTo(
   folder: string,
   pattern: string,
 ): Promise<string[] | undefined> {
-  const [root, steps] = [pattern.startsWith('/') ? '/' : '', stepsOf(pattern)]
+  const root = pattern.startsWith('/') ? '/' : ''
+  const steps = stepsOf(pattern)
   for (let count = 1; count < steps.length; count++) {
     const start = steps.slice(0, count)
     const path = await store.resolve(root + start.join('/')).catch(() => undefined)

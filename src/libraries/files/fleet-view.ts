@@ -193,7 +193,8 @@ export class FleetView {
   }
 
   #handleFailure(uuid: Uuid, key: string, reason: string): void {
-    const [published, peer] = [this.#follow(), this.#hub.lyre.peer(uuid)]
+    const published = this.#follow()
+    const peer = this.#hub.lyre.peer(uuid)
     const former = this.#records.get(uuid)
     if (published?.key !== key || peer === undefined || former?.isOwnStatus) return
     const status = { state: 'failed', id: published.id, has: former?.status.has, reason } as const

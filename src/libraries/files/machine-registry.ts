@@ -29,7 +29,8 @@ export class MachineRegistry {
   handleValue(peer: Peer, key: string, announced: unknown): MachineRecord | undefined {
     const group = groupOfMachine(key)
     if (group === undefined) return undefined
-    const [name, value] = [peer.uuid + key, readMachine(announced)]
+    const name = peer.uuid + key
+    const value = readMachine(announced)
     const former = this.#records.get(name)
     if (value === undefined) this.#records.delete(name)
     else

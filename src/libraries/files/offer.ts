@@ -273,7 +273,9 @@ export class Offer {
   }
 
   #readerOf(): FileReader {
-    const [disk, hub, key] = [this.#disk, this.#hub, this.#key]
+    const disk = this.#disk
+    const hub = this.#hub
+    const key = this.#key
     const load = async (value: OfferValue, signal: AbortSignal): Promise<Manifest> => {
       const offer = value.id === this.id ? this : new Offer(disk, hub, { key, value })
       return (await offer.#load(signal)).decoded

@@ -193,7 +193,8 @@ export class ShareVersions {
       const version = listing.get(name)?.version ?? GONE
       this.#hasMissedChange ||= this.#seen.has(name) && version !== this.#changes.versionOf(name)
       this.#changes.handleChange(name, version, begunAt)
-      const [former, later] = [this.#seen.get(name), listing.get(name)]
+      const former = this.#seen.get(name)
+      const later = listing.get(name)
       this.#changes.handleSizes(name, former?.bytes ?? 0, later?.bytes ?? 0)
     }
     this.#seen = listing
@@ -247,7 +248,8 @@ export class ShareVersions {
 
   /** The cached entry of an unchanged file. None for a hard-linked file or in a replaced folder, where watchers miss changes. */
   #known(name: string, folder: SourceEntry): SourceEntry | undefined {
-    const [entry, former] = [this.#seen.get(name), this.#seen.get(folder.name)]
+    const entry = this.#seen.get(name)
+    const former = this.#seen.get(folder.name)
     if (former?.version !== folder.version || former.path !== folder.path) return undefined
     const isKnown = entry?.kind === 'file' && !entry.isLinked
     return isKnown && this.#changes.versionOf(name) === undefined ? entry : undefined

@@ -109,7 +109,8 @@ export class Share {
     this.group = group
 
     this.#fleet = new FleetView(this.#hub, () => {
-      const [holding, { id, name, holders }] = [this.#holding, this]
+      const holding = this.#holding
+      const { id, name, holders } = this
       return holding && id !== undefined
         ? { key: holding.key, id, name, group, holders }
         : undefined
@@ -342,7 +343,8 @@ export class Share {
 
   /** Makes this version supersede the peers' versions, unless a later version has already superseded it. */
   #supersedePeers(): void {
-    const [own, versionOrder] = [this.#holding, this.#versionOrder]
+    const own = this.#holding
+    const versionOrder = this.#versionOrder
     if (own === undefined || versionOrder === undefined || !this.#hub.has(own)) return
     const isKnown = versionOrder.successor !== undefined
     const value = versionOrder.renew(own.value, [own.key])

@@ -47,8 +47,10 @@ export class Campaign implements RoleContender {
 
   /** @param scope the scope of the whileLeader() call. Work that is still running after it closes is no longer the leader. */
   constructor(scope: Scope, role: Role) {
-    const [{ lyre }, { config }] = [scope, role]
-    const [random, now] = [() => lyre.random(), lyre.clock.uptime()]
+    const { lyre } = scope
+    const { config } = role
+    const random = () => lyre.random()
+    const now = lyre.clock.uptime()
     this.#scope = scope
     this.#role = role
     this.#clock = lyre.clock
@@ -89,7 +91,8 @@ export class Campaign implements RoleContender {
   /** Runs the work in each term, until it ends by itself or the signal of the scope is aborted. */
   async run<Result>(work: Work<Result>): Promise<Result | undefined> {
     const { signal, lyre } = this.#scope
-    const [overdue, { name }] = [overdueOf(lyre), this.#role]
+    const overdue = overdueOf(lyre)
+    const { name } = this.#role
     const earlier = overdue.get(name)
     if (earlier !== undefined) await this.#waitForWork(earlier)
     if (signal.aborted) return undefined
@@ -230,7 +233,8 @@ export class Campaign implements RoleContender {
   }
 
   #notifyWork(): void {
-    const [activeTerm, { lease }] = [this.#activeTerm, this.#machine]
+    const activeTerm = this.#activeTerm
+    const { lease } = this.#machine
     const now = this.#clock.uptime()
     if (activeTerm !== undefined && now < (lease?.endsAt ?? -NEVER)) activeTerm.activeAt = now
     if (activeTerm === undefined) {

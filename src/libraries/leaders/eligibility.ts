@@ -37,7 +37,8 @@ export class Eligibility {
 
   /** Reports missing rights. Call it periodically, because a reported refusal expires. */
   check(): void {
-    const [{ lyre }, role] = [this.#scope, this.#role]
+    const { lyre } = this.#scope
+    const role = this.#role
     this.#rights.refusal(lyre, 'lead', role)
     const voter = intendedVoterOf(lyre, this.#config.voters)
     if (voter === undefined || voter === lyre.name) {

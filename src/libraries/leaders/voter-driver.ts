@@ -78,7 +78,8 @@ export class VoterDriver {
   }
 
   async #start(): Promise<void> {
-    const [{ lyre }, { name, leaseMs }] = [this.#scope, this.#role]
+    const { lyre } = this.#scope
+    const { name, leaseMs } = this.#role
     if (this.#scope.isClosed) return
     try {
       const { files, vote, isLost } = await VoteFiles.read(lyre, name, leaseMs)
@@ -107,7 +108,8 @@ export class VoterDriver {
   }
 
   async #save(files: VoteFiles, vote: Vote): Promise<void> {
-    const [{ lyre }, { name, leaseMs }] = [this.#scope, this.#role]
+    const { lyre } = this.#scope
+    const { name, leaseMs } = this.#role
     const slowMs = Math.round(leaseMs / 2)
     const topic = 'slow'
     const cancel = this.#scope.after(slowMs, () => {

@@ -94,7 +94,8 @@ export class RoleWarnings {
     { missing, doubled, mismatched }: Census,
     isStarting: boolean,
   ): Iterable<[WarningCode, string]> {
-    const [role, config] = [this.#role, this.#config]
+    const role = this.#role
+    const config = this.#config
     const [other] = mismatched
     if (other !== undefined) {
       const text = `${other.name} has ${describe(other)} for ${role}, but this node has ${describe(config)}`

@@ -220,7 +220,8 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
   async synced(options: MapSyncOptions = {}): Promise<void> {
     this.#checkOpen()
     refuseUnknownOptions('synced()', options, { nodes: true, timeoutMs: true, signal: true })
-    const [nodes, limits] = [nodesOf(this.#context.scope.lyre, options), limitsOf(options)]
+    const nodes = nodesOf(this.#context.scope.lyre, options)
+    const limits = limitsOf(options)
     await this.#confirmations.wait(() => this.#namesOf(nodes), limits, this.#writes.idle())
     this.#writes.checkLosses()
   }

@@ -40,7 +40,8 @@ export class NetworkQuarantine {
   /** Labels the map's file, or quarantines a foreign one. Call it before reading. @throws the disk's error if quarantining fails. */
   async claim(scope: Scope, reports: MapReports): Promise<void> {
     const { lyre } = scope
-    const [stored, { security }] = [await this.#readLabel(), lyre.diagnostics()]
+    const stored = await this.#readLabel()
+    const { security } = lyre.diagnostics()
     if (security === null) {
       if (stored !== undefined) reports.handleOtherKey(false)
       return
@@ -84,7 +85,8 @@ export class NetworkQuarantine {
 
   /** Swaps the map's file for that of the network `to`. Saving the label between the renames keeps it right after a power cut. */
   async #exchange(lyre: Lyre, from: Label, to: Label): Promise<void> {
-    const [disk, own] = [this.#disk, fileNameOf(this.#map)]
+    const disk = this.#disk
+    const own = fileNameOf(this.#map)
     const prefixOf = ({ id, devices }: Label): string => `${this.#stem}.${id ?? devices}.`
     if ((await disk.readdir(this.#path)).includes(own)) {
       const log = await this.#logOf(own)

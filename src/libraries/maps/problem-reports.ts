@@ -60,7 +60,8 @@ export class MapReports {
   handleOvertaken(keys: ReadonlySet<string>): void {
     if (keys.size === this.#overtakenCount) return
     this.#overtakenCount = keys.size
-    const [[first], about] = [keys, this.#about('overtaken')]
+    const [first] = keys
+    const about = this.#about('overtaken')
     const which = keys.size === 1 ? first : `${keys.size} keys, such as ${first},`
     const text = `this node shows old values of ${which} in the map ${this.#name}, because the writer of the last change has lost the right: let an owner run lyre map review`
     if (first === undefined) this.#scope.clear('map-behind', about.topic)

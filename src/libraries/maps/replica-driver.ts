@@ -41,7 +41,8 @@ export class ReplicaDriver {
 
   start(): void {
     const { scope, accessControl } = this.#context
-    const [channel, replica] = [this.#channel, this.#replica]
+    const channel = this.#channel
+    const replica = this.#replica
     scope.on(channel, 'enter', ({ peer }) => this.run(() => replica.handleEnter(peer.uuid)))
     scope.on(channel, 'exit', ({ peer }) => this.run((now) => replica.handleExit(peer.uuid, now)))
     scope.on(channel, 'message', (message) => this.#read(message))
@@ -58,7 +59,8 @@ export class ReplicaDriver {
   run(input: (now: number) => void, from?: string): void {
     const { scope, table, clock } = this.#context
     if (scope.isClosed) return
-    const [replica, now] = [this.#replica, clock.now()]
+    const replica = this.#replica
+    const now = clock.now()
     const { progressCount } = replica
     input(now)
     for (const { to, frame, isPush } of replica.takeOutgoing()) {

@@ -54,7 +54,8 @@ export class Saver {
   async save(own: readonly Entry[]): Promise<void> {
     const { table, clock, reports } = this.#context
     const { changeCount } = table
-    const [keys, mustReplace] = [this.#unsaved, this.#hasObsoleteWinner]
+    const keys = this.#unsaved
+    const mustReplace = this.#hasObsoleteWinner
     const isIdle =
       own.length + keys.size === 0 && this.isSaved && this.#retryMs === 0 && !table.canExpire
 

@@ -24,7 +24,8 @@ export function keepAlive(scope: Scope, watched: Watched): void {
   if (options?.keepalive !== 0) return
   const pingMs = 1_000 * Math.min(KEEPALIVE_SECONDS, watched.serverKeepAlive || Infinity)
   // Measure time by counting ticks, so that time in which this process was blocked does not count as the broker's silence.
-  let [silentMs, unpingedMs] = [0, 0]
+  let silentMs = 0
+  let unpingedMs = 0
   const tick = scope.timer(() => {
     tick.within(TICK_MS)
     silentMs += TICK_MS

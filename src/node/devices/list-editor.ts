@@ -286,7 +286,8 @@ function checkWord(what: string, word: string): string {
 }
 
 function checkRules(role: string, rights: Some<Right>, patterns: Some<string>): Rule[] {
-  const [allRights, allPatterns] = [new Set([rights].flat()), new Set([patterns].flat())]
+  const allRights = new Set([rights].flat())
+  const allPatterns = new Set([patterns].flat())
   if (allRights.size === 0) throw new UsageError(`name a right: ${RIGHTS.join(', ')}`)
   if (allPatterns.size === 0) allPatterns.add('')
   return [...allRights].flatMap((right) =>

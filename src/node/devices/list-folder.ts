@@ -125,7 +125,8 @@ export class ListFolder {
   }
 
   async #writeSoon(name: string, { entries }: Change): Promise<void> {
-    const [folder, text] = [this.#folder, this.#textOf(entries)]
+    const folder = this.#folder
+    const text = this.#textOf(entries)
     await (folder.writeSoon === undefined
       ? folder.write(name, text, PUBLIC)
       : folder.writeSoon(name, text, PUBLIC))

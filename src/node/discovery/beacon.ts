@@ -126,7 +126,8 @@ const MISSED_MAX = 5
 /** The shortest time between two answers, because many neighbours can appear at once. */
 const ANSWER_INTERVAL_MS = 100
 /** Reopen the sockets after this many of our own beacons fail to loop back. The second limit applies after a reopening. */
-const [ECHOES_MISSED_MAX, ECHOES_MISSED_AGAIN_MAX] = [3, 60]
+const ECHOES_MISSED_MAX = 3
+const ECHOES_MISSED_AGAIN_MAX = 60
 /** The size of the cache of decoded beacons. */
 const VERDICTS_MAX = 4_096
 

@@ -521,7 +521,8 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   #record(level: LogLevel, event: LogEventName, rest: Rest): void {
     const { peer, group = '', text = '', fields } = rest
     if (this.#isRecorded(level)) {
-      const [number, what] = [LOG_LEVELS[level], LOG_EVENTS[event]]
+      const number = LOG_LEVELS[level]
+      const what = LOG_EVENTS[event]
       this.#hasImportant ||= level === 'error' || event === 'text'
       this.#outlets?.log({ level: number, event: what, peer, group, text, fields })
     }

@@ -105,7 +105,8 @@ function nodeOf({ uuid, hash, stableId, name, address }: LoggingNode): LogLineNo
 
 function recordOf(record: LogRecord): LogLineRecord {
   const { version, text } = record
-  const [level, event] = [nameOfLevel(record.level), nameOfEvent(record.event)]
+  const level = nameOfLevel(record.level)
+  const event = nameOfEvent(record.event)
   const head = { version, level, event, time: timeMsOf(record) }
   if (version === 1) return { ...head, ...(record.peer !== 0 && { peer: record.peer }), text }
   const { epoch, sequence, peer, group, fields } = record

@@ -19,7 +19,8 @@ export class LogClock {
 
   read(): LogInstant {
     const clock = this.#clock
-    const [now, timeMs] = [clock.now(), clock.wall()]
+    const now = clock.now()
+    const timeMs = clock.wall()
     if (Math.abs(timeMs - now - this.#skewMs) > JUMP_MS) {
       this.#skewMs = timeMs - now
       this.#offsetMs = (clock.uptime?.() ?? now) - now

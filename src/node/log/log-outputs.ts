@@ -35,7 +35,8 @@ export interface OutletsNode {
 }
 
 /** How long a new node waits for collectors to answer: MET_MS once it has met one, else SOUGHT_MS, which allows for a lost beacon. */
-const [MET_MS, SOUGHT_MS] = [300, 1_500]
+const MET_MS = 300
+const SOUGHT_MS = 1_500
 /** A collector that is a peer, and has no connection after this time, is a problem. */
 const UNREACHED_MS = 15_000
 

@@ -13,7 +13,8 @@ export interface Acknowledgement {
 }
 
 /** The delays before acknowledging errors and warnings, which nodes wait for, and other records. Each round may cost an fsync. */
-const [SEVERE_MS, ROUTINE_MS] = [500, 30_000]
+const SEVERE_MS = 500
+const ROUTINE_MS = 30_000
 
 /** The batches that one collector has not yet acknowledged as saved. */
 export class SaveAcknowledgements {

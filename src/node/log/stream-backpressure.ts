@@ -137,7 +137,8 @@ export class StreamBackpressure {
     this.#readers = readers
     for (const [index, { endpoint, state, sent, dropped }] of collectors.entries()) {
       if (state !== 'connected') continue
-      const [key, taken] = [`${index} ${endpoint}`, sent + dropped]
+      const key = `${index} ${endpoint}`
+      const taken = sent + dropped
       const known = former.get(key) ?? { before: 0, taken, movedAt: now, timeoutMs: TIMEOUT_MS }
       const movedAt = isFirstCheck || taken !== known.taken ? now : known.movedAt
       readers.set(key, { ...known, taken, movedAt })

@@ -15,7 +15,8 @@ const UNITS = Object.entries({ days: 86_400_000, h: 3_600_000 })
 /** A `clock-differs` warning for each peer whose clock is far from the median. Our own clock is not the reference: it can be wrong too. */
 export function clockProblems(clocks: readonly PeerClock[], ownMs: number): Map<Uuid, Problem> {
   const all = [ownMs, ...clocks.map(({ wallMs }) => wallMs)].sort((one, other) => one - other)
-  const [low, high] = [all[(all.length - 1) >> 1], all[all.length >> 1]] as [number, number]
+  const low = all[(all.length - 1) >> 1] as number
+  const high = all[all.length >> 1] as number
   const usualMs = Math.min(high, Math.max(low, ownMs))
   const far = clocks.filter(({ wallMs }) => Math.abs(wallMs - usualMs) >= CLOCK_SLACK_MS)
   return new Map(far.map(({ uuid, wallMs, ageMs }) => [uuid, problemOf(wallMs - usualMs, ageMs)]))

@@ -8,9 +8,11 @@ import type { Problems } from '../reporting/problems.ts'
 import { ownedId } from './peer-identity.ts'
 
 /** This many restarts after a crash, within this time, count as a crash loop. */
-const [RESTARTS_MAX, RESTARTS_MS] = [3, 600_000]
+const RESTARTS_MAX = 3
+const RESTARTS_MS = 600_000
 /** A crash loop is over once the program has run for this multiple of its previous run time, and for at least a minute. */
-const [LIVES_FACTOR, RUNNING_MS_MIN] = [2, 60_000]
+const LIVES_FACTOR = 2
+const RUNNING_MS_MIN = 60_000
 const NODES_MAX = 256
 
 /** Counts the restarts of the peers of one node. */

@@ -296,7 +296,8 @@ export class Histogram {
     readonly mean: number
     readonly max: number
   } {
-    const [min, max] = [this.#min, this.#max]
+    const min = this.#min
+    const max = this.#max
     const total = this.#counts.reduce((sum, count) => sum + count, 0)
     const count = total - this.#takenCount
     const mean = (this.#sum - this.#takenSum) / count
@@ -365,7 +366,8 @@ export class Meter implements NodePart {
     const { peers, evasive, lost, dropped: leftOut } = now
     const { count, min, mean, max } = this.#roundTrips.take()
     const contents = ({ whisper, shout }: Counts) => whisper.messages + shout.messages
-    const [sent, received] = [contents(this.traffic.sent), contents(this.traffic.received)]
+    const sent = contents(this.traffic.sent)
+    const received = contents(this.traffic.received)
     const dropped = lost + leftOut
     const before = this.#reported
     this.#reported = { sent, received, dropped }

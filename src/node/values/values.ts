@@ -300,7 +300,8 @@ export class Values {
 
   /** Emits events for the values that a new subscription shows, and for those that a withdrawn one hides (values.md 4.6). */
   #show(): void {
-    const [before, after] = [this.#shown, this.#ownSubscriptions.list()]
+    const before = this.#shown
+    const after = this.#ownSubscriptions.list()
     if (
       before.length === after.length &&
       before.every((subscription) => after.includes(subscription))

@@ -17,7 +17,8 @@ async function read(text: string, chunkBytes: number): Promise<string> {
   const chunks = Array.from({ length: Math.ceil(bytes.length / chunkBytes) }, (_, index) =>
     bytes.subarray(index * chunkBytes, (index + 1) * chunkBytes),
   )
-  let [entries, lines] = ['', '']
+  let entries = ''
+  let lines = ''
   const damaged = ({ number, isLast }) => {
     lines += ` ${number}${isLast ? '!' : ''}`
   }

@@ -42,7 +42,8 @@ t.test('texts are sorted as in a dictionary, and numbers by their value', async 
 })
 
 t.test('a peer is called by its name, its stable id, or digits of its uuid', async (t) => {
-  const [uuid, id] = ['4f1c2a'.padEnd(32, '0'), 'b'.repeat(32)]
+  const uuid = '4f1c2a'.padEnd(32, '0')
+  const id = 'b'.repeat(32)
   const peer = { name: 'bob', uuid, headers: { 'X-LYRE-ID': id } }
   for (const word of ['bob', uuid, id, '4f1c2a', 'bob#4f1c2a']) t.ok(matchesPeer(peer, word), word)
   for (const word of ['bo', '4f1c2', 'eve#4f1c2a', 'bbbbbb']) t.notOk(matchesPeer(peer, word), word)

@@ -18,7 +18,8 @@ function parse(
 ): Parsed {
   const errors: string[] = []
   let parsed: Parsed = { words: [], settings: {} }
-  const [input, output] = [new PassThrough(), new PassThrough()]
+  const input = new PassThrough()
+  const output = new PassThrough()
   const { signal } = new AbortController()
   const io = { input, output, errors: output, variables, signal, file: '' }
 

@@ -65,7 +65,8 @@ t.test(
     })
     t.match(await ended(owner), { code: 0, lines: { length: 2 } })
 
-    const [file, copy] = [join(folder, 'cards.invite'), join(folder, 'copy')]
+    const file = join(folder, 'cards.invite')
+    const copy = join(folder, 'copy')
     await lyre(['devices', 'invite', file, '--as', 'bed', ...key('laptop')])
     copyFileSync(file, copy)
     const both = await Promise.all([
@@ -253,7 +254,8 @@ t.test('one pairing replaces a broken device, and signs its entries in maps agai
   network.allow('desk', 'write', 'doors/*')
   network.admit('desk', { roles: ['desk'] })
   network.admit('door')
-  const [door, broken] = [await network.hold('door'), await network.start('desk')]
+  const door = await network.hold('door')
+  const broken = await network.start('desk')
   const written = await openMap(broken, 'doors')
   await Promise.all([written.set('ada', 1), written.delete('eve')])
   await written.synced({ nodes: ['door'] })

@@ -165,10 +165,8 @@ t.test('with --watch, each change brings a new table', async (t) => {
 
 t.test('a machine with a wrong key is one line, and the others stay ok', async (t) => {
   const { simulation } = await startNodes(t)
-  const [networkKey, other] = [
-    await simulation.createNetworkKey(),
-    await simulation.createNetworkKey(),
-  ]
+  const networkKey = await simulation.createNetworkKey()
+  const other = await simulation.createNetworkKey()
   for (const name of ['bed-1', 'bed-2']) await simulation.createLyre({ name, networkKey }).start()
   await simulation.createLyre({ name: 'stranger', networkKey: other }).start()
   await simulation.run(30_000)

@@ -13,7 +13,8 @@ t.test(
   'deploy names the machines that will forget it, unless they mean it',
   NEEDS_SHM,
   async (t) => {
-    const [app, ram] = [t.testdir({ main: 'one' }), folderInMemory(t)]
+    const app = t.testdir({ main: 'one' })
+    const ram = folderInMemory(t)
     const node = ['--group', 'G', ...(await network())]
     const fetch = (name: string, ...flags: string[]) =>
       callCommand(t, [
@@ -67,7 +68,8 @@ t.test('a command warns of its state folder, unless a variable allows it', NEEDS
 })
 
 t.test('saved logs in memory are a problem of the collector', NEEDS_SHM, async (t) => {
-  const [ram, node] = [folderInMemory(t), await network()]
+  const ram = folderInMemory(t)
+  const node = await network()
   const log = callCommand(t, ['log', '--save', ram, '--name', 'eye', ...node])
   await log.next('collecting as eye')
   t.match(await lyre(['status', '--expect', 'eye', ...node]), { code: 1, text: 'disk-volatile' })

@@ -57,8 +57,10 @@ function isSame(folder: string, name: string, to: string): boolean {
 }
 
 t.test('a former node gets what it accepts, and the publisher learns the rest', async (t) => {
-  const [folder, start] = [oddFolder(t), await network(t)]
-  const [ada, old] = [await start(current, 'ada'), await start(former, 'old')]
+  const folder = oddFolder(t)
+  const start = await network(t)
+  const ada = await start(current, 'ada')
+  const old = await start(former, 'old')
   const share = await ada.publish(join(folder, 'app'))
   await (await old.offer()).fetch({ to: join(folder, 'old') })
   t.same(readdirSync(join(folder, 'old/app')).sort(), ['Case', 'lib', 'run'])
@@ -76,7 +78,8 @@ t.test('a former node gets what it accepts, and the publisher learns the rest', 
 t.test('both versions pass on what a former node has published', async (t) => {
   const folder = t.testdir({ app: { a: 'text', lib: { large: Buffer.alloc(MIB + 1, 'abc') } } })
   const start = await network(t)
-  const [ada, bob] = [await start(former, 'ada'), await start(current, 'bob')]
+  const ada = await start(former, 'ada')
+  const bob = await start(current, 'bob')
   await ada.publish(join(folder, 'app'))
   await (await bob.offer()).fetch({ to: join(folder, 'bob') })
   await ada.lyre.stop()
@@ -85,8 +88,10 @@ t.test('both versions pass on what a former node has published', async (t) => {
 })
 
 t.test('a current holder serves both versions after the publisher has left', async (t) => {
-  const [folder, start] = [oddFolder(t), await network(t)]
-  const [ada, bob] = [await start(current, 'ada'), await start(current, 'bob')]
+  const folder = oddFolder(t)
+  const start = await network(t)
+  const ada = await start(current, 'ada')
+  const bob = await start(current, 'bob')
   const { id } = await ada.publish(join(folder, 'app'))
   await (await bob.offer()).fetch({ to: join(folder, 'bob') })
   await ada.lyre.stop()
@@ -100,7 +105,8 @@ t.test('a current holder serves both versions after the publisher has left', asy
 t.test('a former holder serves the pieces of a whole version', async (t) => {
   const folder = t.testdir({ app: { large: Buffer.alloc(2 * MIB, 'abc'), empty: {} } })
   const start = await network(t)
-  const [ada, old] = [await start(current, 'ada'), await start(former, 'old')]
+  const ada = await start(current, 'ada')
+  const old = await start(former, 'old')
   const { id } = await ada.publish(join(folder, 'app'))
   await (await old.offer()).fetch({ to: join(folder, 'old') })
   const offer = await (await start(current, 'bob')).offer(id)
@@ -113,14 +119,17 @@ t.test('a former holder serves the pieces of a whole version', async (t) => {
 
 t.test('a fetch goes on after both sides were updated in its middle', async (t) => {
   const folder = t.testdir({ app: { large: Buffer.alloc(32 * MIB, 'abc'), small: 'text' } })
-  const [to, start] = [join(folder, 'in'), await network(t)]
-  const [oldAda, oldBob] = [await start(former, 'ada'), await start(former, 'bob')]
+  const to = join(folder, 'in')
+  const start = await network(t)
+  const oldAda = await start(former, 'ada')
+  const oldBob = await start(former, 'bob')
   await oldAda.publish(join(folder, 'app'))
   const ending = new AbortController()
   const endEarly = ({ bytes }: FetchProgress) => bytes >= 4 * MIB && ending.abort()
   await t.rejects((await oldBob.offer()).fetch({ to, signal: ending.signal, onProgress: endEarly }))
   await Promise.all([oldAda.lyre.stop(), oldBob.lyre.stop()])
-  const [ada, bob] = [await start(current, 'ada'), await start(current, 'bob')]
+  const ada = await start(current, 'ada')
+  const bob = await start(current, 'bob')
   await ada.publish(join(folder, 'app'))
   const steps: number[] = []
   const onProgress = ({ bytes, isChecking }: FetchProgress) => isChecking || steps.push(bytes)

@@ -44,7 +44,8 @@ export async function proxyTopics(t: Test, middle: Remote, outer: Remote): Promi
 
 export async function proxyTasks(t: Test, middle: Remote, outer: Remote): Promise<void> {
   const { front, back } = await startProxy(middle, 'PULL', 'PUSH')
-  const [pusher, puller] = [await outer.open('PUSH'), await outer.open('PULL')]
+  const pusher = await outer.open('PUSH')
+  const puller = await outer.open('PULL')
   await pusher.connect(front)
   await pusher.send(MESSAGE)
   await puller.connect(back)

@@ -66,7 +66,8 @@ const PAIRS: readonly (readonly [Side, Side])[] = [
 export function drawScript(seed: number): Script {
   const random = new Random(seed)
   const sides = PAIRS[seed % PAIRS.length] as Script['sides']
-  const [isOpen, binder] = [[false, false], random.below(2)]
+  const isOpen = [false, false]
+  const binder = random.below(2)
 
   let count = 0
   const textsOf = (at: 0 | 1): string[] => {
@@ -139,7 +140,8 @@ export class Players {
   }
 
   async #ask(at: number, command: object): Promise<{ got?: string; warning?: string }[]> {
-    const [child, id] = [this.#children[at] as Child, ++this.#id]
+    const child = this.#children[at] as Child
+    const id = ++this.#id
     child.send({ ...command, id })
     return (await child.heard.next('an answer of the player', (line) => line.id === id)).result
   }

@@ -32,10 +32,8 @@ holds(
 
 t.test('remove() ignores an item that is not in the heap', async (t) => {
   const heap = new Heap<Item>((one, other) => one.key < other.key)
-  const [inside, outside] = [
-    { key: 1, place: -1 },
-    { key: 2, place: -1 },
-  ]
+  const inside = { key: 1, place: -1 }
+  const outside = { key: 2, place: -1 }
   heap.push(inside)
   heap.remove(outside)
   t.equal(heap.first, inside)

@@ -5,7 +5,8 @@ import { holds } from '../../support/holds.ts'
 
 t.test('a line has the order of a Set, wherever items leave it', async (t) => {
   holds(t, 'both have the same first item', fc.array(fc.nat(5), { minLength: 20 }), (items) => {
-    const [line, set] = [new LinkedQueue(), new Set()]
+    const line = new LinkedQueue()
+    const set = new Set()
     return items.every((item) => {
       if (!line.delete(item)) line.push(item)
       if (!set.delete(item)) set.add(item)

@@ -41,7 +41,8 @@ t.test('a queue behaves like an array', async (t) => {
   const turns = fc.array(fc.tuple(fc.nat(3_000), fc.nat(3_000)), { maxLength: 8 })
   holds(t, 'all items come out once, in order', turns, (counts) => {
     const queue = new Queue<number>()
-    let [pushed, shifted] = [0, 0]
+    let pushed = 0
+    let shifted = 0
     for (const [pushCount, shiftCount] of counts) {
       for (let count = 0; count < pushCount; count++) queue.push(pushed++)
       for (let count = 0; count < shiftCount && shifted < pushed; count++) {

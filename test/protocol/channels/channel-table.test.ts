@@ -91,7 +91,8 @@ class Side {
 }
 
 function pair(): readonly [Side, Side] {
-  const [ada, bob] = [new Side(1), new Side(2)]
+  const ada = new Side(1)
+  const bob = new Side(2)
   ada.other = bob
   bob.other = ada
   return [ada, bob]

@@ -89,7 +89,8 @@ t.test('the highest base of the recovery key counts (device.md 3.2)', async (t) 
 t.test(
   'a new base drops what a lost owner signed, except what it keeps (device.md 3.3)',
   async (t) => {
-    const [door, thief] = [grantOf(DOOR, 'door'), grantOf(READER, 'thief')]
+    const door = grantOf(DOOR, 'door')
+    const thief = grantOf(READER, 'thief')
     const list = listOf(BASE, door, thief, revocationOf(DOOR))
     t.same(namesOf(list), ['thief'])
     list.add([baseOf({ generation: 2, owners: [DESKTOP], kept: [door] })])
@@ -281,10 +282,8 @@ t.test(
   'no base brings back an owner that the recovery key has revoked (device.md 3.4)',
   async (t) => {
     const removal = entryOf(PAPER, { type: 'revoke', device: LAPTOP.id, name: 'laptop' })
-    const [grant, later] = [
-      grantOf(DOOR, 'door'),
-      baseOf({ generation: 2, owners: [LAPTOP, DESKTOP] }),
-    ]
+    const grant = grantOf(DOOR, 'door')
+    const later = baseOf({ generation: 2, owners: [LAPTOP, DESKTOP] })
     for (const entries of [
       [BASE, grant, removal, later],
       [later, removal, grant],

@@ -92,10 +92,8 @@ function deviceOf(
 
 /** Lets one exchange pull from another. @returns the sizes of all messages. */
 function pull(list: DeviceList, from: DeviceList, each = () => {}): number[] {
-  const [ours, theirs] = [
-    new ListExchange(list, NETWORK_SIGNATURES),
-    new ListExchange(from, NETWORK_SIGNATURES),
-  ]
+  const ours = new ListExchange(list, NETWORK_SIGNATURES)
+  const theirs = new ListExchange(from, NETWORK_SIGNATURES)
   const sizes: number[] = []
   ours.pull()
   ours.pull()
@@ -113,7 +111,8 @@ function pull(list: DeviceList, from: DeviceList, each = () => {}): number[] {
 }
 
 t.test('both sides prove their keys, and have marked uuids (device.md 4.1 and 4.3)', async (t) => {
-  const [client, server] = [deviceOf('client', READER, { via: 'tab' }), deviceOf('server', DOOR)]
+  const client = deviceOf('client', READER, { via: 'tab' })
+  const server = deviceOf('server', DOOR)
   shake(client.curve, server.curve)
   t.match(server.checkedClaims, [{ id: READER.id, via: 'tab' }])
   t.match(client.checkedClaims, [{ id: DOOR.id, via: undefined }])
@@ -129,10 +128,10 @@ t.test('a node without a device key of this network is judged without a claim', 
   shake(plain, server.curve)
   t.same(server.checkedClaims, [undefined])
   t.notOk(plain.peer?.has('x-lyre-device'), 'and learns no key')
-  const [foreign, other] = [
-    deviceOf('client', READER, { networkSignatures: NETWORK_SIGNATURES.of(LAPTOP.id) }),
-    deviceOf('server', DOOR),
-  ]
+  const foreign = deviceOf('client', READER, {
+    networkSignatures: NETWORK_SIGNATURES.of(LAPTOP.id),
+  })
+  const other = deviceOf('server', DOOR)
   shake(foreign.curve, other.curve)
   t.same([foreign.checkedClaims, other.checkedClaims], [[undefined], [undefined]])
 })

@@ -237,7 +237,9 @@ t.test('a false location of this node is corrected (gossip.md 3.9)', async (t) =
 
 t.test('a false long lease is believed until its node objects (gossip.md 3.9)', async (t) => {
   const circle = new Circle()
-  const [hub, victim, other] = [circle.node(1), circle.node(2), circle.node(3)]
+  const hub = circle.node(1)
+  const victim = circle.node(2)
+  const other = circle.node(3)
   for (const node of [victim, other]) circle.connect(node, hub)
   const liar = circle.node(4)
   const connection = circle.connect(liar, hub)
@@ -359,7 +361,9 @@ t.test('the longer lease wins, and any lease beats hearsay (gossip.md 4.5)', asy
 
 t.test('all nodes forget a tuple after its lease (gossip.md 4.6)', async (t) => {
   const circle = new Circle()
-  const [first, second, third] = [circle.node(1), circle.node(2), circle.node(3)]
+  const first = circle.node(1)
+  const second = circle.node(2)
+  const third = circle.node(3)
   const dead = circle.node(4)
   circle.connect(second, first)
   circle.connect(third, second)
@@ -427,7 +431,8 @@ t.test('a gone tuple returns if its node enters or is leased (gossip.md 4.7)', a
   const circle = new Circle()
   const zyre = circle.czmq()
   zyre.tuples.set(uuidOf(9), endpointOf(9))
-  const [lyre, other] = [circle.node(1), circle.node(2)]
+  const lyre = circle.node(1)
+  const other = circle.node(2)
   circle.connect(lyre, zyre)
   circle.connect(other, lyre)
   const plain = circle.czmq()

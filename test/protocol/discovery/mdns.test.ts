@@ -135,7 +135,8 @@ t.test('records are compared without their time to live', async (t) => {
   }
   const named = others.map((other, index) => isSame(other, records[index] as MdnsRecord))
   t.same(named, [true, true, false, false, false])
-  const [pointer, srv] = [records[1] as MdnsRecord, records[2] as MdnsRecord]
+  const pointer = records[1] as MdnsRecord
+  const srv = records[2] as MdnsRecord
   t.notOk(isSame(pointer, { ...srv, name: pointer.name }))
   t.notOk(isSame(srv, { ...(records[3] as MdnsRecord) }))
   t.notOk(isSame({ ...(records[4] as MdnsRecord), name: KITCHEN }, srv))

@@ -65,7 +65,8 @@ t.test('feeds.md 9.3: only a keeper can name a writer of another device', async 
 })
 
 t.test('feeds.md 9.4: a receipt counts only from its reader or a keeper', async (t) => {
-  const [reader, keeper] = [senderWith([]), senderWith(['keep'])]
+  const reader = senderWith([])
+  const keeper = senderWith(['keep'])
   t.same(ackFrom(reader, {}), ACK)
   for (const sent of [[{}, true], [{ name: 'door' }], [{ reader: 'door' }], [{ reader: '' }]]) {
     t.same([ackFrom(reader, ...sent), !ackFrom(keeper, ...sent)], [undefined, false])

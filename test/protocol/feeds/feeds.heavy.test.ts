@@ -88,10 +88,8 @@ const answer = (batches, more = {}) => ({
 /** A puller, and functions that return what it asks for. */
 function createScheduler(branchPositions = [], isKeeper = false, more = {}) {
   const position = new Position([[origin, branchPositions]])
-  const [branchPositionsOf, anchor] = [
-    position.branchPositionsOf.bind(position),
-    position.anchor.bind(position),
-  ]
+  const branchPositionsOf = position.branchPositionsOf.bind(position)
+  const anchor = position.anchor.bind(position)
   const scheduler = new FetchScheduler(
     { uuid: 'self', isKeeper, branchPositionsOf, anchor, ...more },
     1,
@@ -159,7 +157,10 @@ t.test('parts are joined up to a limit (feeds.md 2.3)', async (t) => {
 })
 
 t.test('writers tell at once, and keepers in turns (feeds.md 3.1, feeds.md 6.2)', async (t) => {
-  let [logs, own, relayed, isFree] = [[log(), log({ id: name(8), isOwn: false })], [], [], true]
+  let logs = [log(), log({ id: name(8), isOwn: false })]
+  let own = []
+  let relayed = []
+  let isFree = true
   const sent = []
   const announcer = new Announcer({
     logs: () => logs,
@@ -384,7 +385,8 @@ t.test('a gap waits for the earlier entries of its epoch (feeds.md 5.2)', async 
 })
 
 t.test('damage is declared when the keepers are here, or late (feeds.md 5.3)', async (t) => {
-  const [lostEntries, carrier] = [new LostEntries(), new LostEntries()]
+  const lostEntries = new LostEntries()
+  const carrier = new LostEntries()
   const logs = [
     stored({ ranges: [range(5, 9)], damaged: [range(4, 4)] }),
     stored({
@@ -514,7 +516,8 @@ t.test('a writer that stays for less than the grace gets its gap reported', asyn
 
 t.test('a peer that has stopped pulling gets receipts, but no logs', async (t) => {
   const sent = []
-  const [logs, own] = [[log()], [ack(1)]]
+  const logs = [log()]
+  const own = [ack(1)]
   const announcer = new Announcer({
     logs: () => logs,
     own: () => own,
@@ -564,7 +567,8 @@ t.test('a holder that forgets a mark or sends nothing holds back no gap', async 
 })
 
 t.test('a node reads its own copy first, and a keeper follows a log without entries', async (t) => {
-  const [reader, keeper] = [createScheduler(), createScheduler([], true)]
+  const reader = createScheduler()
+  const keeper = createScheduler([], true)
   for (const peer of ['w', 'self']) reader.have(peer, [log({ isOwn: peer === 'w' })])
   keeper.have('w', [log({ ranges: [], deleted: [range(1, 9)] })])
   t.same([reader.poll(0), keeper.poll(0)], [['self from 1'], ['w from 10']])
@@ -738,7 +742,8 @@ t.test(
     const logs = [stored({ ranges: [range(2, 9)], damaged: [range(1, 1)] })]
     const saved = { keepers: ['barn'], declarations: [], acks: [], waitEndsAt: 7_000 }
     const { waitEndsAt } = decodePeers(encodePeers(saved, 0))
-    const [vain, met] = [new LostEntries(waitEndsAt), new LostEntries(waitEndsAt)]
+    const vain = new LostEntries(waitEndsAt)
+    const met = new LostEntries(waitEndsAt)
     for (const lostEntries of [vain, met]) lostEntries.handleKeeper('barn')
     vain.describe(logs, 0)
     t.same([vain.pollTimeout(), vain.withheldIn(logs[0])], [7_000, [range(1, 1)]])

@@ -86,7 +86,8 @@ t.test('names say what a file is (storage.md 1.1 and 1.2)', async (t) => {
     [true, 'own'],
     [false, 'copy'],
   ]) {
-    const [name, file] = [{ isOwn, id: A, first: 12 }, `${kind}-${A}-0000000000000012.v1`]
+    const name = { isOwn, id: A, first: 12 }
+    const file = `${kind}-${A}-0000000000000012.v1`
     t.same([segmentFileOf(name), parseSegmentFile(file)], [file, name])
   }
   t.equal(parseSegmentFile(journalFileOf('clock', 3)), undefined)

@@ -74,7 +74,8 @@ t.test('the later signature of a device counts, and no holder (signatures.md 2.3
 })
 
 t.test('a revocation frees only the numbers of the thief (signatures.md 3.1)', async (t) => {
-  const [honest, thief] = [proofOf('1', 7), proofOf('2', Number.MAX_SAFE_INTEGER)]
+  const honest = proofOf('1', 7)
+  const thief = proofOf('2', Number.MAX_SAFE_INTEGER)
   const proofs = [proofOf('1', 5), honest, thief, proofOf('1', 6), undefined].reduce(withProof, [])
   t.same(proofs, [honest, thief])
   t.same(floorOf(proofs, Boolean), thief)

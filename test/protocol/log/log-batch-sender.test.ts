@@ -12,7 +12,10 @@ import { restoreRuns, saveRuns } from '../../../protocol/log/saved-log-format.ts
 const [NODE, FORMER, DESK, ID] = ['1', '2', '3', '4'].map((digit) => digit.repeat(32))
 const TODAY = Date.UTC(2026, 0)
 const HOUR_MS = 3_600_000
-const [ERROR, WARNING, INFO, DEBUG] = [1, 2, 3, 4]
+const ERROR = 1
+const WARNING = 2
+const INFO = 3
+const DEBUG = 4
 const SUBSCRIPTION = {
   type: 'subscription',
   reader: 7,

@@ -74,7 +74,8 @@ t.test('a SUB subscribes to each level, of version 2 or of both (log.md 6.1)', a
   t.same(askedOf(opened(SOURCE, { level })), ['subscribe aaa20201', 'subscribe aaa20202'])
   const collector = collectorOf({ level })
   collector.handleOpen(1, { ...ABOUT, source: undefined }, { now: 0, timeMs: EPOCH })
-  const [error, warning] = ['subscribe aaa20101', 'subscribe aaa20102']
+  const error = 'subscribe aaa20101'
+  const warning = 'subscribe aaa20102'
   t.same(askedOf(collector), [error, 'subscribe aaa20201', warning, 'subscribe aaa20202'])
   collector.setLevel('info')
   t.same(askedOf(collector), ['subscribe aaa20103', 'subscribe aaa20203'])

@@ -306,7 +306,8 @@ t.test('all collectors share the bytes of a record', async (t) => {
   publisher.handleOpen(2)
   publisher.handleSubscribe(2, ALL)
   publisher.log(entryOf('a'), EPOCH)
-  const [one, other] = [messagesOf(publisher, 1), messagesOf(publisher, 2)]
+  const one = messagesOf(publisher, 1)
+  const other = messagesOf(publisher, 2)
   t.equal(one.length, 2)
   for (const [index, octets] of one.entries()) t.equal(octets, other[index])
 })

@@ -74,7 +74,8 @@ t.test('deletes decide, then writes, then the clock (maps.md 2.2)', async (t) =>
     .tuple(fc.constantFrom('a', 'b'), fc.option(small, { nil: undefined }), small, small)
     .map(([key, value, deletes, writes]) => entryOf(key, value, { deletes, writes }))
   holds(t, 'the order of arrival does not matter', fc.array(entry), (entries) => {
-    const [one, two] = [copyWith(...entries), copyWith(...entries.toReversed())]
+    const one = copyWith(...entries)
+    const two = copyWith(...entries.toReversed())
     return one.table.allowed.root === two.table.allowed.root
   })
 })
@@ -169,10 +170,8 @@ t.test('a value expires on time, and a carrier cannot prolong it (maps.md 8.2)',
 
 t.test('an expiry that loses is a conflict, also after its time (maps.md 2.4)', async (t) => {
   const entry = entryOf('k', 1, { expiresMs: 1_000 })
-  const [expired, rival] = [
-    expiredFormOf(hash, entry),
-    entryOf('k', 3, { run: runOf(2), writes: 2 }),
-  ]
+  const expired = expiredFormOf(hash, entry)
+  const rival = entryOf('k', 3, { run: runOf(2), writes: 2 })
   t.same(copyWith(expired, rival).conflicts(), [[3, undefined]])
   t.same(copyWith(rival, entry, expired).conflicts(), [[3, 1]], 'once for both forms')
 })
@@ -207,7 +206,8 @@ t.test('tombstones count as keys (maps.md 8.3)', async (t) => {
 })
 
 t.test('the same value with another expiry is a conflict (maps.md 2.4)', async (t) => {
-  const [one, other] = [new Copy(), new Copy()]
+  const one = new Copy()
+  const other = new Copy()
   one.write('k', 1, { expiresMs: 1_000 })
   one.table.receive(other.write('k', 1), 0)
   t.same(one.conflicts(), [[1, 1]])

@@ -84,7 +84,8 @@ t.test(
   async (t) => {
     const network = new Network()
     const [a, b, c] = network.addAll('a', 'b', 'c')
-    const [viewer, far] = [network.add('b1', { isHolder: false }), network.add('e')]
+    const viewer = network.add('b1', { isHolder: false })
+    const far = network.add('e')
     network.meet(viewer, a, b, c)
     network.meet(far, b)
     network.drops = ({ type, to }) => type === 'push' && to === viewer.name
@@ -98,7 +99,8 @@ t.test(
   'holders that meet fetch only what differs, in pieces (maps.md 4.3, 5.1, 5.2)',
   async (t) => {
     const network = new Network()
-    const [a, b] = [network.add('a'), network.add('b')]
+    const a = network.add('a')
+    const b = network.add('b')
     for (let at = 0; at < 400; at++) a.write(`k${at}`, 'x'.repeat(400))
     network.meet(a, b)
     t.equal(b.table.allowed.root, a.table.allowed.root)
@@ -151,7 +153,8 @@ t.test('an answer has to fit its request (maps.md 5.2)', async (t) => {
 t.test('strangers, unknown messages and answers without a request change nothing', async (t) => {
   const network = new Network()
   const [a, b] = network.addAll('a', 'b')
-  const [stranger, entries] = [network.add('c'), [entryOf('k', 1)]]
+  const stranger = network.add('c')
+  const entries = [entryOf('k', 1)]
   network.say(stranger, a, { type: 'push', peers: [], entries })
   network.say(b, a, { type: 'entries', number: 1, count: 1, entries })
   a.replica.handleMessage(b.uuid, [Uint8Array.of(1, 99)], network.now)
@@ -164,7 +167,8 @@ t.test('strangers, unknown messages and answers without a request change nothing
 
 t.test('a descent that stands still goes to the end of the line (maps.md 5.1, 5.3)', async (t) => {
   const network = new Network()
-  const [a, b] = [holderWithKey(network, 'a'), holderWithKey(network, 'b')]
+  const a = holderWithKey(network, 'a')
+  const b = holderWithKey(network, 'b')
   const node = network.add('c')
   network.drops = ({ from, type }) => from === 'a' && type === 'hashes'
   network.meet(node, a, b)
@@ -251,7 +255,8 @@ t.test('a holder confirms when it has caught up and synced (maps.md 6.1)', async
 
 t.test('the asker learns from a confirmation that its write has lost (maps.md 6.2)', async (t) => {
   const network = new Network()
-  const [holder, writer] = [network.add('a'), network.add('b', { isHolder: false })]
+  const holder = network.add('a')
+  const writer = network.add('b', { isHolder: false })
   network.meet(holder, writer)
   holder.write('k', undefined)
   network.save(holder)
@@ -268,7 +273,8 @@ t.test('the asker learns from a confirmation that its write has lost (maps.md 6.
 
 t.test('a confirmation for an earlier run counts for nothing (maps.md 6.3)', async (t) => {
   const network = new Network()
-  const [holder, writer] = [network.add('a'), network.add('b', { random: () => 0.5 })]
+  const holder = network.add('a')
+  const writer = network.add('b', { random: () => 0.5 })
   network.meet(holder, writer)
   network.drops = ({ type }) => type === 'confirm'
   writer.replica.ask(holder.uuid, 1)
@@ -283,7 +289,8 @@ t.test('a confirmation for an earlier run counts for nothing (maps.md 6.3)', asy
 t.test('a holder names the first value that it would hide (maps.md 6.4)', async (t) => {
   const network = new Network()
   const objectTo = ({ key }) => (key.startsWith('bad') ? 'too hot' : undefined)
-  const [holder, writer] = [network.add('a', { objectTo }), network.add('b')]
+  const holder = network.add('a', { objectTo })
+  const writer = network.add('b')
   network.meet(holder, writer)
 
   const verdictOn = (...keys) => {
@@ -353,7 +360,8 @@ t.test('a full node fetches what it has refused once it has room (maps.md 8.3)',
 
 t.test('stranded entries reach only a node that reviews them (maps.md 7.3)', async (t) => {
   const network = new Network()
-  const [a, b] = [network.add('a'), network.add('b')]
+  const a = network.add('a')
+  const b = network.add('b')
   const [owner, viewer] = ['c', 'd'].map((name) => network.add(name, { isHolder: false }))
   for (const node of [a, b, owner, viewer]) node.banned.add('eve')
   a.table.restore(entryOf('k', 1, { writer: 'eve' }), 0)
@@ -373,7 +381,8 @@ t.test(
   'a writer starts from the counters of stranded entries, fetched once (maps.md 7.5)',
   async (t) => {
     const network = new Network()
-    const [a, b] = [network.add('a'), network.add('b')]
+    const a = network.add('a')
+    const b = network.add('b')
     const heads = { k: { deletes: 2, writes: 7 }, blocked: { deletes: 0xffff_ffff } }
     for (const node of [a, b]) {
       node.banned.add('eve')
@@ -392,7 +401,8 @@ t.test(
 
 t.test('a node without a disk notices that no holder has what it has', async (t) => {
   const network = new Network()
-  const [holder, viewer] = [holderWithKey(network, 'a'), network.add('b', { isHolder: false })]
+  const holder = holderWithKey(network, 'a')
+  const viewer = network.add('b', { isHolder: false })
   network.meet(holder, viewer)
   t.same([holder.replica.isAhead, viewer.replica.isAhead], [false, false])
   network.remove(holder)

@@ -18,7 +18,8 @@ import {
 } from '../../../protocol/mqtt/topics.ts'
 
 t.test('each kind of topic is written and read, and names stay text (mqtt.md 1.1)', async (t) => {
-  const [site, node] = ['a/b', '+#%\0\u0085\uffffü']
+  const site = 'a/b'
+  const node = '+#%\0\u0085\uffffü'
   const prefix = 'lyre/a%2Fb/node/%2B%23%25%00%C2%85%EF%BF%BFü'
   for (const [text, topic] of [
     ['lyre/a%2Fb/status', { kind: 'site-status', site }],

@@ -32,7 +32,8 @@ t.test('a peer is a member from JOIN to LEAVE, or until it exits', async (t) => 
 
 t.test('the peer in most groups is named if all are in too many', async (t) => {
   const groups = new Groups(LIMITS)
-  const [ada, bob] = [peerOf(1), peerOf(2)]
+  const ada = peerOf(1)
+  const bob = peerOf(2)
   for (const group of ['A', 'B']) groups.handleJoin(ada, group)
   groups.handleJoin(bob, 'A')
   t.equal(groups.inMostGroups(bob, [ada, bob]), undefined)

@@ -202,7 +202,8 @@ t.test('a peer that got an outdated address is greeted again (harmony.md 2.11)',
 })
 
 t.test('a beacon from the address of its HELLO moves a dial (harmony.md 2.6)', async (t) => {
-  const [there, elsewhere] = ['tcp://10.0.9.1:1', 'tcp://10.0.8.1:1']
+  const there = 'tcp://10.0.9.1:1'
+  const elsewhere = 'tcp://10.0.8.1:1'
   const machine = new Machine()
   machine.discover(1)
   machine.up(-1, uuidOf(1), { address: '10.0.9.1' })

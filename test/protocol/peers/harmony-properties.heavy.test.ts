@@ -371,7 +371,8 @@ holds(t, 'events and limits hold in any story (harmony.md 3.4 and 7.1 to 7.5)', 
 })
 
 holds(t, 'a replay gives the same effects', story, (story) => {
-  const [first, second] = [lifeOf(story), lifeOf(story)]
+  const first = lifeOf(story)
+  const second = lifeOf(story)
   return first.log.join('\n') === second.log.join('\n')
 })
 

@@ -56,7 +56,8 @@ t.test('bytes arrive, however they are split (curve.md 6.5)', async (t) => {
 
 t.test('missing, repeated and reflected records are refused (curve.md 6.4)', async (t) => {
   const { client, server } = sidesOf()
-  const [first, second] = [client.seal(pattern(1)), client.seal(pattern(2))] as const
+  const first = client.seal(pattern(1))
+  const second = client.seal(pattern(2))
   t.throws(() => sidesOf().server.open(second.slice()), { rule: 'curve.md 6.4' })
   t.throws(() => client.open(first.slice()), { rule: 'curve.md 6.4' })
   t.same(server.open(first.slice()), pattern(1))
@@ -90,7 +91,8 @@ t.test(
 )
 
 t.test('a connection with records ends at the first failure (curve.md 6.4)', async (t) => {
-  const [alice, bob] = [connectionWith(clientOf()), connectionWith(serverOf())]
+  const alice = connectionWith(clientOf())
+  const bob = connectionWith(serverOf())
   exchange([alice, bob])
   alice.send([pattern(3), pattern(200_000)])
   const [message] = exchange([alice, bob]).right

@@ -119,7 +119,8 @@ t.test('a long frame is refused before it arrives (curve.md 5.5)', async (t) => 
   t.equal(toHex(server.open(sealed.slice(), 300)), toHex(FRAMES))
   t.throws(() => server.open(second.slice(0, 9), 299), { rule: 'zmtp.md 3.3' })
 
-  const [alice, bob] = [connectionWith(clientOf()), connectionWith(serverOf())]
+  const alice = connectionWith(clientOf())
+  const bob = connectionWith(serverOf())
   exchange([alice, bob])
   bob.allowMessages(1_000)
   alice.send([pattern(900)])

@@ -346,7 +346,8 @@ t.test('a peer without encryption is refused (curve.md 3.1)', async (t) => {
 })
 
 t.test('two connections speak through CURVE, and a refused one learns why', async (t) => {
-  const [alice, bob] = [connectionWith(clientOf()), connectionWith(serverOf())]
+  const alice = connectionWith(clientOf())
+  const bob = connectionWith(serverOf())
   t.same(exchange([alice, bob]).right.map(plain), ['ready 0102'])
   alice.send([pattern(3), pattern(100_000)])
   alice.ping(pattern(2))
@@ -378,7 +379,8 @@ t.test(
     const sevens = changing('HELLO', (content) => content.map(() => 7))
     t.throws(() => shake(clientOf({ ciphers: sevens }), serverOf()), /64 zeros/)
     const flagged = changing('MESSAGE', (content) => Uint8Array.of(4, ...content.subarray(1)))
-    const [client, server] = [clientOf({ ciphers: flagged, records: false }), serverOf()]
+    const client = clientOf({ ciphers: flagged, records: false })
+    const server = serverOf()
     shake(client, server)
     t.throws(() => joining(server.seal).open(joining(client.seal).seal(Uint8Array.of(0, 1, 42))), {
       rule: 'curve.md 5.2',
@@ -390,7 +392,8 @@ t.test(
   'nothing is written to a connection whose key has ended, even if it comes back',
   async (t) => {
     let isValid = true
-    const [client, server] = [clientOf({ isValid: () => isValid }), serverOf()]
+    const client = clientOf({ isValid: () => isValid })
+    const server = serverOf()
     shake(client, server)
     isValid = false
     t.ok(client.seal.hasLapsed)

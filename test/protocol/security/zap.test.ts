@@ -31,7 +31,8 @@ function guardedPlain() {
 }
 
 t.test('the commands of PLAIN are those of the RFC (zap.md 1.1 and 1.2)', async (t) => {
-  const [client, server] = [plainClient(), new PlainServer(inner())]
+  const client = plainClient()
+  const server = new PlainServer(inner())
   const next = (side: Mechanism) => textOf([side.pollCommand()!])
   t.equal(next(client), '\x05HELLO\x03bob\x02pw')
   server.handleCommand(command('HELLO', '\x03bob\x02pw'))

@@ -13,7 +13,9 @@ import { Servers } from '../../../protocol/services/servers.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 import { uuidOf } from '../../support/harmony.ts'
 
-const [ADA, BOB, EVE] = [uuidOf(1), uuidOf(2), uuidOf(3)] as [string, string, string]
+const ADA = uuidOf(1)
+const BOB = uuidOf(2)
+const EVE = uuidOf(3)
 const REQUEST: CallRequest = {
   ...{ service: 'lamp', method: 'set', isIdempotent: false },
   ...{ timeoutMs: 1_000, findMs: 500 },
@@ -451,7 +453,8 @@ t.test('a first burst waits for servers that may announce themselves (calls.md 2
 
 t.test('exact calls go only to callees that announce them (calls.md 3.7 and 5.1)', async (t) => {
   const ada = new TestCaller()
-  const [exact, date] = [{ ...REQUEST, isExact: true }, { args: [new Date(0)] }]
+  const exact = { ...REQUEST, isExact: true }
+  const date = { args: [new Date(0)] }
   ada.call(exact, date)
   ada.call(exact, { args: [new Uint8Array(6_000)] })
   t.same(ada.ended, [])

@@ -53,7 +53,8 @@ t.test('small frames that wait are copies (sockets.md 2.4)', async (t) => {
 
 t.test('messages outlive their peer, but not a disconnect (sockets.md 2.5)', async (t) => {
   const { pattern, peer, receiveAll } = patternOf('PULL')
-  const [gone, dropped] = [peer(), peer()]
+  const gone = peer()
+  const dropped = peer()
   dropped.say('a')
   gone.say('b')
   gone.lose()
@@ -88,7 +89,9 @@ t.test('pipes are read in turn (sockets.md 3.1)', async (t) => {
 t.test('pipes get messages in turn, unless they are full (sockets.md 3.2)', async (t) => {
   const { pattern, peer, send } = patternOf('PUSH', { sendHighWaterMark: 1 })
   t.equal(send('0'), 'EAGAIN')
-  const [a, b, c] = [peer(), peer(), peer()]
+  const a = peer()
+  const b = peer()
+  const c = peer()
   b.isBlocked = true
   send('1', '2', '3', '4', '5', '6')
   pattern.detach(a.pipe)

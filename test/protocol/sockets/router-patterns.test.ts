@@ -4,7 +4,8 @@ import { bytesOf, patternOf } from '../../support/patterns.ts'
 t.test('a REQ alternates and takes only its reply (sockets.md 4.1 and 4.2)', async (t) => {
   const { pattern, peer, send, receiveAll } = patternOf('REQ')
   t.same([send('a'), pattern.receiveFailure], ['EAGAIN', 'EFSM'])
-  const [asked, other] = [peer(), peer()]
+  const asked = peer()
+  const other = peer()
   asked.say('|early')
   t.ok(pattern.isWritable)
   t.equal(send('a', 'b'), 'sent EFSM')
@@ -30,7 +31,8 @@ t.test('a relaxed REQ forgets its earlier request (sockets.md 4.3 and 4.4)', asy
 
 t.test('a REP answers with the envelope of the request (sockets.md 4.1 and 4.5)', async (t) => {
   const { pattern, peer, send, receiveAll } = patternOf('REP')
-  const [one, other] = [peer(), peer()]
+  const one = peer()
+  const other = peer()
   one.say('no envelope', 'no body|', 'x|y||a||b')
   other.say('|c')
   t.same([send('early'), pattern.isReadable, pattern.receiveFailure], ['EFSM', true, 'EAGAIN'])
@@ -104,7 +106,8 @@ t.test('after a handover, a peer is read to its end (sockets.md 5.3)', async (t)
 
 t.test('a dialled peer gets its id back after a handover (sockets.md 5.3)', async (t) => {
   const { pattern, peer, send, dismissed } = patternOf('ROUTER', { handover: true })
-  const [ann, dialled] = [peer('ann'), peer('bob')]
+  const ann = peer('ann')
+  const dialled = peer('bob')
   ann.pipe.isDialled = dialled.pipe.isDialled = true
   peer('ann')
   peer('bob')

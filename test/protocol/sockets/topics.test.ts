@@ -20,7 +20,8 @@ t.test('the tree finds exactly the topics that begin a frame (sockets.md 6.1)', 
   const word = fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 4 })
   const steps = fc.array(fc.tuple(fc.boolean(), word, word), { maxLength: 80, size: 'max' })
   holds(t, 'it agrees with a set', steps, (steps) => {
-    const [tree, model] = [new TopicTree<string>(), new Set<string>()]
+    const tree = new TopicTree<string>()
+    const model = new Set<string>()
     return steps.every(([isAdded, topic, frame]) => {
       if (isAdded) tree.set(bytesOf(topic), topic)
       else tree.delete(bytesOf(topic))
@@ -36,7 +37,8 @@ t.test('the tree finds exactly the topics that begin a frame (sockets.md 6.1)', 
 
 t.test('a message goes once to each peer that wants it (sockets.md 6.1)', async (t) => {
   const { options, peer, send } = patternOf('PUB')
-  const [one, other] = [peer(), peer()]
+  const one = peer()
+  const other = peer()
   one.subscribe('a')
   one.subscribe('ab')
   other.subscribe('b')
@@ -49,7 +51,8 @@ t.test('a message goes once to each peer that wants it (sockets.md 6.1)', async 
 
 t.test('a full subscriber misses messages, unless noDrop is set (sockets.md 6.2)', async (t) => {
   const { pattern, options, peer, send } = patternOf('PUB', { sendHighWaterMark: 1 })
-  const [slow, fast] = [peer(), peer()]
+  const slow = peer()
+  const fast = peer()
   slow.subscribe('a')
   fast.subscribe('')
   slow.isBlocked = true
@@ -103,7 +106,8 @@ t.test(
         verbosity,
         receiveHighWaterMark: 1,
       })
-      const [one, other] = [peer(), peer()]
+      const one = peer()
+      const other = peer()
       for (const change of [one.subscribe, one.cancel, other.subscribe, one.subscribe]) change('a')
       one.say('up')
       t.same([one.pipe.mustPause(), one.pipe.canWrite, pattern.isReadable], [false, true, true])

@@ -10,7 +10,8 @@ const shown = (lyre) => lyre.values().map(({ peer, key }) => `${peer.name} ${key
 
 t.test('a value is shown only while a rule allows it (values.md 6.1)', async (t) => {
   const { simulation, node, change } = await household(t, ['door', 'reader'], ['-everyone set *'])
-  const [door, reader] = [await node('door'), await node('reader')]
+  const door = await node('door')
+  const reader = await node('reader')
   const changes = []
   door.on('value', ({ key, value, previous }) => changes.push([key, value, previous]))
   reader.set('lock', 'open')
@@ -36,7 +37,8 @@ t.test('the kept values of a revoked device go at once (values.md 6.2)', async (
   const { simulation, node, until, revoke } = await household(t, ['door', 'reader'])
   const door = await node('door')
   door.values()
-  const [gone, present] = [await node('reader'), await node('reader')]
+  const gone = await node('reader')
+  const present = await node('reader')
   gone.set('card', 1, { keepMs: 60_000 })
   present.set('lyre/own', 1, { keepMs: 60_000 })
   await simulation.run(500)

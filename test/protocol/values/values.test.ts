@@ -219,7 +219,9 @@ t.test('the values of a gone owner stay for as long as it asked (values.md 3.4)'
 
 t.test('old values end when their owner is back (values.md 3.2 and 3.5)', async (t) => {
   const known = new PeerValues()
-  const [before, after, stranger] = [peerOf(1, 'pi'), peerOf(2, 'pi'), peerOf(3, 'other')]
+  const before = peerOf(1, 'pi')
+  const after = peerOf(2, 'pi')
+  const stranger = peerOf(3, 'other')
   const keep = all({ a: 1, b: 2 }, 1_000)
   known.handleMessage(before, [keep], 0)
   known.handleExit(before, 0)

@@ -312,7 +312,8 @@ t.test('frames do not depend on how the bytes are split (zmtp.md 3.7)', async (t
 t.test('copy() writes the same frame as frame(), short or long', async (t) => {
   for (const size of [0, 1, 6, 255, 256, 300]) {
     const octets = concat(pattern(size), Uint8Array.of(1, 2, 3))
-    const [copied, framed] = [new FrameWriter(), new FrameWriter()]
+    const copied = new FrameWriter()
+    const framed = new FrameWriter()
     copied.copy(MORE, octets, size)
     octets.fill(0)
     framed.frame(MORE, pattern(size))
@@ -386,7 +387,8 @@ holds(t, 'lent memory is never written to again', deeds, (list) => {
 })
 
 t.test('drain() keeps the bytes that were not taken yet', async (t) => {
-  const [slow, quick] = [new Stream(), new Stream()]
+  const slow = new Stream()
+  const quick = new Stream()
   for (const isTaken of [false, false, true]) {
     for (let count = 0; count < 40; count++) slow.say(0, 4_000)
     slow.take(isTaken)

@@ -49,7 +49,8 @@ t.test('the connections of a process share one budget (zmtp.md 3.8, zmtp.md 3.11
 
 t.test('messages arrive while a stalled peer has the budget (zmtp.md 3.8)', async (t) => {
   const one = new Process()
-  const [stalled, other] = [one.connect(), one.connect()]
+  const stalled = one.connect()
+  const other = one.connect()
   one.announce(AHEAD_BYTES_MAX, stalled)
   t.equal(stalled.unreadBytes, 0)
   one.announce(MIB, other)

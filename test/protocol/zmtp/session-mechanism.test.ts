@@ -46,7 +46,8 @@ function pass(from: Mechanism, to: Mechanism, change = (command: Command) => com
 }
 
 t.test('a contact begins with a token of the side that dials (zmtp.md 8.1)', async (t) => {
-  const [bob, alice] = [new DiallingMechanism(options(BOB), undefined), accepting()]
+  const bob = new DiallingMechanism(options(BOB), undefined)
+  const alice = accepting()
   t.equal(alice.pollCommand(), undefined, 'the inbox waits for the other READY')
   t.same(pass(bob, alice), ['READY'])
   t.same(pass(alice, bob), ['READY'])

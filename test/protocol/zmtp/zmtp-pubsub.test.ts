@@ -150,7 +150,8 @@ t.test('only a PUB takes subscriptions, and only a SUB subscribes (zmtp.md 7.4)'
 })
 
 t.test('our PUB and our SUB understand each other', async (t) => {
-  const [pub, sub] = [connectionOf({ socketType: 'PUB' }), connectionOf({ socketType: 'SUB' })]
+  const pub = connectionOf({ socketType: 'PUB' })
+  const sub = connectionOf({ socketType: 'SUB' })
   exchange([pub, sub])
   sub.subscribe(TOPIC)
   sub.cancel(TOPIC)
@@ -164,7 +165,8 @@ const asked = fc.array(fc.tuple(fc.boolean(), topic), { maxLength: 20 })
 
 for (const greeting of [GREETING, OLD_GREETING]) {
   holds(t, `each subscription is read, by 3.${greeting[11]}`, asked, (asked) => {
-    const [pub, sub] = [readyOf('PUB'), readyOf('SUB', greeting)]
+    const pub = readyOf('PUB')
+    const sub = readyOf('SUB', greeting)
     for (const [isMore, topic] of asked) {
       if (isMore) sub.subscribe(topic)
       else sub.cancel(topic)

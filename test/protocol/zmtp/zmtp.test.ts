@@ -527,7 +527,8 @@ t.test('calls and rolls arrive as they were sent (zmtp.md 9.1)', async (t) => {
       digest: 7,
       ids: Array.from({ length }, (_, id) => id + 1),
     }) as const
-  const [sender, receiver] = [readyConnection(), readyConnection()]
+  const sender = readyConnection()
+  const receiver = readyConnection()
   sender.sendRoll(call)
   sender.sendRoll(rollOf(1))
   const octets = outputOf(sender)

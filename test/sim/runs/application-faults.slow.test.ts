@@ -56,7 +56,8 @@ t.test(
   'errors that are thrown on purpose surface once, and are told apart from real ones',
   async (t) => {
     const { simulation, applicationFaults } = village({ throws: 1 })
-    const [ada, bob] = [simulation.createLyre(), simulation.createLyre()]
+    const ada = simulation.createLyre()
+    const bob = simulation.createLyre()
     applicationFaults.prepare(ada)
     await ada.start()
     await bob.start()
@@ -87,7 +88,8 @@ t.test(
 
 t.test('a reader that misses events without an overrun is found', async (t) => {
   const { simulation, applicationFaults, blamed } = village({ readers: ['never'] })
-  const [ada, bob] = [simulation.createLyre(applicationFaults.options({})), simulation.createLyre()]
+  const ada = simulation.createLyre(applicationFaults.options({}))
+  const bob = simulation.createLyre()
 
   const events = ada.events
   // It drops each third event without an `overrun`.
@@ -117,7 +119,8 @@ t.test('a reader that misses events without an overrun is found', async (t) => {
 
 t.test('a reader that reports dropped events passes', async (t) => {
   const { simulation, applicationFaults, blamed } = village({ readers: ['never'] })
-  const [ada, bob] = [simulation.createLyre(applicationFaults.options({})), simulation.createLyre()]
+  const ada = simulation.createLyre(applicationFaults.options({}))
+  const bob = simulation.createLyre()
   applicationFaults.prepare(ada)
   await ada.start()
   await bob.start()

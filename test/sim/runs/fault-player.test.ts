@@ -13,7 +13,8 @@ async function play(...faults) {
   )
   await Promise.all([...nodes.values()].map((lyre) => lyre.start()))
 
-  const [history, played] = [[], []]
+  const history = []
+  const played = []
   simulation.observe({
     fault: ({ at, fault: { type, settings, byMs } }) =>
       history.push(`${at} ${type} ${JSON.stringify(settings ?? byMs) ?? ''}`.trim()),
@@ -91,7 +92,8 @@ t.test('a machine starts again with a restored, cloned or damaged disk', async (
     ['clone', 30, 5, { machines: ['a', 'b'] }],
     ['corrupt', 40, 5],
   )
-  const [one, other] = [simulation.disk('a'), simulation.disk('b')]
+  const one = simulation.disk('a')
+  const other = simulation.disk('b')
   one.writeFile('/sales', 'old')
   await simulation.run(10)
   one.writeFile('/sales', 'new')

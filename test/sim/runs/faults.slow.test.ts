@@ -284,7 +284,8 @@ t.test('one kind of fault does not change the random numbers of another', async 
         if (type === 'dropped' && reason === 'loss') dropped.push(datagram)
       },
     })
-    const [one, other] = [simulation.createHost(), simulation.createHost()]
+    const one = simulation.createHost()
+    const other = simulation.createHost()
     const options = { address: '0.0.0.0', port: 9, shared: true, broadcast: false }
     const socket = await one.datagrams.open(options, { receive() {}, fail() {} })
     await other.datagrams.open(options, { receive() {}, fail() {} })

@@ -44,7 +44,8 @@ t.test('a story says which file a power cut has harmed, and leaves out a synced 
 t.test('a story names the appends and calls that were not awaited, with their lines', async (t) => {
   const lines = await storyAfter('kill', async ({ lyre, disk }) => {
     await lyre.start()
-    const [feed, map] = [await openFeed(lyre, 'sales'), await openMap(lyre, 'cards')]
+    const feed = await openFeed(lyre, 'sales')
+    const map = await openMap(lyre, 'cards')
     const file = await disk.open('audit.log', 'a')
     void feed.append('finished long ago')
 

@@ -12,7 +12,8 @@ const namesOf = (lyre) =>
     .sort()
 
 t.test('a program keeps its device over a power cut, and a rule limits its role', async (t) => {
-  const [ids, heard] = [[], new Set()]
+  const ids = []
+  const heard = new Set()
   const define = ({ program, allow, disallow, always, networkKey }) => {
     disallow('everyone', 'shout', '*')
     allow('sensor', 'shout', 'SOIL')

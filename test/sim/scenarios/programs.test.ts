@@ -21,7 +21,8 @@ t.test('a program starts again after a crash, and its timers die with it', async
 })
 
 t.test('each start reads the options of its node again', async (t) => {
-  const [node, names] = [{ name: 'first' }, []]
+  const node = { name: 'first' }
+  const names = []
   const main = ({ lyre }) => {
     names.push(lyre.name)
     node.name = 'second'

@@ -29,7 +29,8 @@ t.test('runs that a variable of a module makes differ are told where', async (t)
     })
     always('nothing', () => true)
   }
-  const [one, other] = [[], []]
+  const one = []
+  const other = []
   for (const list of [one, other])
     await play(define, [], { watch: { record: (r) => list.push(r) } })
   t.equal(firstDifference(one, one), undefined)

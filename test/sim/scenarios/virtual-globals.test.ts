@@ -141,7 +141,8 @@ t.test(
 
 t.test('references that a module took at its import are virtual', async (t) => {
   installVirtualGlobals()
-  const [later, now] = [setTimeout, Date.now]
+  const later = setTimeout
+  const now = Date.now
   t.same(await seenBy((see) => later(() => see(now() - NEW_YEAR), 5_000)), [5_000])
 })
 

@@ -31,7 +31,10 @@ t.test('a rescheduled entry runs once, at its last time', async (t) => {
   const clock = new VirtualClock()
   const heard: string[] = []
   const tell = (name: string) => new ClockTimer(() => heard.push(`${name} ${clock.nowUs}`))
-  const [later, sooner, never, both] = [tell('later'), tell('sooner'), tell('never'), tell('both')]
+  const later = tell('later')
+  const sooner = tell('sooner')
+  const never = tell('never')
+  const both = tell('both')
   for (const timer of [later, sooner, never, both]) clock.set(timer, 50)
   clock.set(later, 80)
   clock.set(sooner, 20)

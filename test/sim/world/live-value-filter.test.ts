@@ -7,7 +7,8 @@ import { Simulation } from '../../../sim/index.ts'
 
 /** One node sets a value, whispers, and takes the value back. */
 async function exchange(simulation) {
-  const [ada, bob] = [simulation.createLyre(), simulation.createLyre()]
+  const ada = simulation.createLyre()
+  const bob = simulation.createLyre()
   bob.values()
   ada.set('level', 7)
   await Promise.all([ada.start(), bob.start()])

@@ -138,7 +138,8 @@ t.test('a dial whose packets are lost is repeated after 1 s, 3 s and so on', asy
   for (let seed = 1; seed <= 50; seed++) {
     const links = { jitterMs: 0, latencyMs: 1, loss: 0.3 }
     const simulation = new Simulation({ seed, links })
-    const [one, other] = [simulation.createHost(), simulation.createHost()]
+    const one = simulation.createHost()
+    const other = simulation.createHost()
     await other.streams.listen({ address: '0.0.0.0', port: 80 }, () => new Side(simulation))
     const dialled = new Side(simulation)
     one.streams.connect(SERVER, dialled)

@@ -86,7 +86,8 @@ t.test('the records of a run without a collector arrive after the next start', a
 
 t.test('a later version replaces a fetched file without overwrite', async (t) => {
   const simulation = new Simulation({ seed: 1 })
-  const [ada, bob] = [simulation.createLyre({ name: 'ada' }), simulation.createLyre()]
+  const ada = simulation.createLyre({ name: 'ada' })
+  const bob = simulation.createLyre()
   copy('fetched', simulation.disk(bob), '/in')
   await simulation.run(60_000)
   simulation.disk(ada).writeFile('/app/main', 'two')

@@ -46,7 +46,8 @@ for (const misdeed of ['throws in its handlers', 'removes all listeners']) {
   t.test(`a library hears all events, although the program ${misdeed}`, async (t) => {
     const { world, lyre: bob } = await startNode()
     const ada = new Lyre({}, world.host())
-    const [scope, heard] = [Scope.overRestarts(ada), [] as string[]]
+    const scope = Scope.overRestarts(ada)
+    const heard: string[] = []
     const types = ['start', 'enter', 'value', 'whisper', 'exit', 'stop'] as const
     for (const type of types) {
       if (misdeed.startsWith('throws')) ada.on(type, fail)
@@ -67,7 +68,8 @@ for (const misdeed of ['throws in its handlers', 'removes all listeners']) {
 
 t.test('a library that throws keeps no event from other libraries or the program', async (t) => {
   const { world, lyre } = await startNode()
-  const [scope, heard] = [Scope.overRestarts(lyre), [] as string[]]
+  const scope = Scope.overRestarts(lyre)
+  const heard: string[] = []
   lyre.on('stop', () => heard.push('program'))
   scope.on(lyre, 'stop', fail)
   scope.on(lyre, 'stop', () => heard.push('library'))
@@ -143,7 +145,8 @@ t.test('whileLeader() and every() after `stop(); start()` belong to the next run
 
 t.test('whileLeader() waits for work that has outlasted the last stop, and warns', async (t) => {
   const { world, lyre } = await startNode({ lonelyAfterMs: 0 })
-  const [ends, codes] = [[] as (() => void)[], [] as string[]]
+  const ends: (() => void)[] = []
+  const codes: string[] = []
   const work = () => new Promise<void>((end) => ends.push(end))
   lyre.on('warning', ({ code }) => codes.push(code))
   void whileLeader(lyre, 'pump', work, ALONE)

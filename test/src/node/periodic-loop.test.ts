@@ -16,7 +16,8 @@ async function startNode() {
 
 t.test('rounds begin at once, keep their pace, and neither overlap nor catch up', async (t) => {
   const { simulation, lyre } = await startNode()
-  const [beginnings, durations] = [[], [300, 2_500]]
+  const beginnings = []
+  const durations = [300, 2_500]
   lyre.every(1_000, () => {
     beginnings.push(Math.round(simulation.now))
     return simulation.sleep(durations.shift() ?? 0)
@@ -78,7 +79,8 @@ t.test('a round that hangs is named, and leaves libraries time to stop', async (
 
 t.test('a signal ends a loop, also before it begins, and leaves nothing', async (t) => {
   const { simulation, lyre } = await startNode()
-  const [ending, listeners] = [new AbortController(), LibraryListeners.of(lyre)?.count]
+  const ending = new AbortController()
+  const listeners = LibraryListeners.of(lyre)?.count
   let count = 0
   const loop = lyre.every(60_000, () => count++, ending)
   await simulation.run(10)

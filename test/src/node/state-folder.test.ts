@@ -55,14 +55,16 @@ t.test('a restarted node keeps its id, and counts its starts (harmony.md 9.1)', 
 
 t.test('keepUuid keeps the uuid, too', async (t) => {
   const world = new World()
-  const [first, second] = [node(world, { keepUuid: true }), node(world, { keepUuid: true })]
+  const first = node(world, { keepUuid: true })
+  const second = node(world, { keepUuid: true })
   t.equal(second.uuid, first.uuid)
   t.not(node(world).uuid, first.uuid)
 })
 
 t.test('a state folder belongs to one node from start to stop', async (t) => {
   const world = new World()
-  const [first, second] = [node(world), node(world)]
+  const first = node(world)
+  const second = node(world)
   await first.start()
   t.equal(locksOf(world).length, 1)
   await t.rejects(second.start(), { name: 'UsageError', message: /in use/ })
@@ -78,7 +80,8 @@ t.test('the start event has the stable id', async (t) => {
   const world = new World()
   const said: Observation[] = []
   world.channels.set('lyre:start', said)
-  const [first, none] = [node(world), new Lyre({}, world.host())]
+  const first = node(world)
+  const none = new Lyre({}, world.host())
   for (const lyre of [first, none]) {
     await lyre.start()
     await stopped(world, lyre)
@@ -316,7 +319,8 @@ t.test(
 
 t.test('a node that could not lock its folder leaves it to the one that has', async (t) => {
   const { simulation, create } = machine(t)
-  const [first, second] = [create(), create()]
+  const first = create()
+  const second = create()
   simulation.disk('pi').isReadOnly = true
   await first.start()
   simulation.disk('pi').isReadOnly = false

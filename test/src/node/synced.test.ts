@@ -99,7 +99,8 @@ t.test('a node without power is named until it expires, and a killed one is not'
 
 t.test('after a partition, nodes that miss a machine do not cut the search short', async (t) => {
   const { simulation, doors, ask } = await startDoors(t, 4)
-  const [near, far] = [doors.slice(0, 2), doors.slice(2)]
+  const near = doors.slice(0, 2)
+  const far = doors.slice(2)
   const { lyre: old } = await startLaptop(simulation)
   await simulation.run(3_000)
   for (const outageMs of [10_000, 600_000]) {
@@ -256,7 +257,8 @@ t.test('the first burst of calls is spread over all servers', async (t) => {
   for (const ageMs of [0, 10_000]) {
     const { lyre } = await startLaptop(simulation)
     await simulation.run(ageMs)
-    const [before, remote] = [countsOf(), use(lyre, DOOR)]
+    const before = countsOf()
+    const remote = use(lyre, DOOR)
     await simulation.runUntil(Promise.all(Array.from({ length: 100 }, () => remote.lock())))
     const counts = countsOf().map((count, index) => count - before[index])
     t.ok(Math.min(...counts) >= 15, `after ${ageMs} ms: ${counts}`)

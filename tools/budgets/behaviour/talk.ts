@@ -19,7 +19,9 @@ export async function talk(
   { count, intervalMs }: Pace,
 ): Promise<{ lostMessages: number; delayMs: number }> {
   const { simulation } = field
-  let [sentCount, arrivedCount, sumMs] = [0, 0, 0]
+  let sentCount = 0
+  let arrivedCount = 0
+  let sumMs = 0
   for (const listener of listeners) {
     listener.on('shout', ({ content }) => {
       arrivedCount++

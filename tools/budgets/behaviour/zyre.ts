@@ -79,7 +79,8 @@ export class Zyre {
   #accept(stream: Stream): StreamHandlers {
     const { decodeIdentity, decodeZre, parseEndpoint } = this.#field.protocol
     const link = this.#createLink('ROUTER', (identity, frames) => {
-      const [uuid, message] = [decodeIdentity(identity)!, decodeZre(frames)]
+      const uuid = decodeIdentity(identity)!
+      const message = decodeZre(frames)
       if (message.type === 'hello') {
         const { host, port } = parseEndpoint(message.endpoint)!
         this.#requirePeer(uuid, { address: host, port })

@@ -26,7 +26,8 @@ const due = new Map<NodeJS.Timeout, { readonly at: number; readonly callback: ()
 /** Call it before Lyre is loaded, because Lyre keeps the functions that it finds then. */
 export function replaceClock(): ReplacedClock {
   const { setTimeout, clearTimeout } = timers
-  const [now, uptime] = [performance.now.bind(performance), os.uptime]
+  const now = performance.now.bind(performance)
+  const uptime = os.uptime
 
   performance.now = () => {
     time.readCount++

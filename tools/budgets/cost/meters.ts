@@ -39,7 +39,8 @@ export const METERS = {
     return async (work) => {
       const profiler = new v8.GCProfiler()
       profiler.start()
-      const [first, second] = [countIo(), countIo()]
+      const first = countIo()
+      const second = countIo()
       const usedBytes = v8.getHeapStatistics().used_heap_size
       await work()
       let bytes = v8.getHeapStatistics().used_heap_size - usedBytes

@@ -29,7 +29,8 @@ export const OPERATIONS: Readonly<Record<string, (nodes: Nodes) => Promise<Work>
 
   async whisper(nodes) {
     const [one, other] = await nodes.star(1)
-    const [peer, arrivals] = [one.peer(other.uuid)!, new Arrivals()]
+    const peer = one.peer(other.uuid)!
+    const arrivals = new Arrivals()
     other.on('whisper', arrivals.add)
     const batch = () => {
       for (let index = 0; index < 1_000; index++) one.whisper(peer, CONTENT)
@@ -40,7 +41,8 @@ export const OPERATIONS: Readonly<Record<string, (nodes: Nodes) => Promise<Work>
 
   async roundtrip(nodes) {
     const [one, other] = await nodes.star(1)
-    const [peer, arrivals] = [one.peer(other.uuid)!, new Arrivals()]
+    const peer = one.peer(other.uuid)!
+    const arrivals = new Arrivals()
     other.on('whisper', (event) => {
       nodes.clock.pass(0.025)
       other.whisper(event.peer, event.content)
@@ -69,7 +71,8 @@ export const OPERATIONS: Readonly<Record<string, (nodes: Nodes) => Promise<Work>
 
   async value(nodes) {
     const [one, other] = await nodes.star(1)
-    let [celsius, arrivals] = [0.5, new Arrivals()]
+    let celsius = 0.5
+    let arrivals = new Arrivals()
     other.on('value', () => arrivals.add())
     one.set('celsius', celsius)
     await nodes.clock.run(1_000)
@@ -106,7 +109,8 @@ export const OPERATIONS: Readonly<Record<string, (nodes: Nodes) => Promise<Work>
   async idle(nodes) {
     const crowd = nodes.crowd(CROWD)
     await nodes.meet(crowd)
-    const [run, check] = [() => nodes.clock.run(10_000), () => checkMesh(crowd)]
+    const run = () => nodes.clock.run(10_000)
+    const check = () => checkMesh(crowd)
     return { count: PEERS_OF_CROWD * 10, warmUpCount: 2, run, check }
   },
 }

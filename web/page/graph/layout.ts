@@ -106,13 +106,12 @@ export class Layout {
     if (this.#destinations.size > 0) this.#glide(isAtOnce ? 1 : GLIDE)
     else if (this.isMoving) this.#forces.tick(isAtOnce ? 150 : 1)
     const spots = [...this.spots.values()]
-    const [across, down] = [extentOf(spots.map(({ x }) => x)), extentOf(spots.map(({ y }) => y))]
+    const across = extentOf(spots.map(({ x }) => x))
+    const down = extentOf(spots.map(({ y }) => y))
     // Few nodes are drawn large, and need a wider margin.
     const margin = spots.length > 8 ? Math.min(90, height / 4) : 90
-    const [wide, high] = [
-      Math.max(1, width - 70 - width / 12) / across.size,
-      Math.max(1, height - margin) / down.size,
-    ]
+    const wide = Math.max(1, width - 70 - width / 12) / across.size
+    const high = Math.max(1, height - margin) / down.size
     const scale = Math.min(wide, high, 1.9)
     const widening = Math.max(1.25, width / height / 1.5)
     this.radius = Math.max(3, Math.min(15, 10 * scale))
@@ -184,11 +183,13 @@ export class Layout {
 }
 
 function onSpiral(index: number, gap: number): { x: number; y: number } {
-  const [distance, angle] = [gap * Math.sqrt(index), index * GOLDEN_ANGLE]
+  const distance = gap * Math.sqrt(index)
+  const angle = index * GOLDEN_ANGLE
   return { x: distance * Math.cos(angle), y: distance * Math.sin(angle) }
 }
 
 function extentOf(values: readonly number[]): { middle: number; size: number } {
-  const [least, most] = [Math.min(...values), Math.max(...values)]
+  const least = Math.min(...values)
+  const most = Math.max(...values)
   return { middle: (least + most) / 2, size: Math.max(1, most - least) }
 }

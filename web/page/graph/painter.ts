@@ -42,10 +42,8 @@ export class Painter {
   /** Clears the canvas. */
   constructor(canvas: HTMLCanvasElement) {
     const ratio = Math.min(2, devicePixelRatio)
-    const [width, height] = [
-      Math.round(canvas.clientWidth * ratio),
-      Math.round(canvas.clientHeight * ratio),
-    ]
+    const width = Math.round(canvas.clientWidth * ratio)
+    const height = Math.round(canvas.clientHeight * ratio)
     if (canvas.width !== width || canvas.height !== height) Object.assign(canvas, { width, height })
     this.#width = canvas.clientWidth
     this.#style = getComputedStyle(canvas)

@@ -42,8 +42,10 @@ export function OperationsPane(props: PaneProps): VNode {
 
   const { overview, form } = operator
   const { canAct } = props.viewModel
-  const [services, offers] = [rowsOf(overview?.services), rowsOf(overview?.offers)]
-  const [roles, feeds] = [rowsOf(overview?.roles), rowsOf(overview?.feeds)]
+  const services = rowsOf(overview?.services)
+  const offers = rowsOf(overview?.offers)
+  const roles = rowsOf(overview?.roles)
+  const feeds = rowsOf(overview?.feeds)
   const maps = rowsOf(overview?.maps)
   const withdrawn = overview ? withdrawnOf(props.viewModel, offers) : []
 

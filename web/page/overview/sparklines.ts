@@ -37,8 +37,10 @@ export class Sparklines {
     const numbers = all.slice(all.findIndex((number) => number !== null))
     const known = numbers.filter((number) => number !== null)
     // Halved, because the full difference could overflow to Infinity.
-    const [least, most] = [Math.min(...known) / 2, Math.max(...known) / 2]
-    let [line, area] = ['', '']
+    const least = Math.min(...known) / 2
+    const most = Math.max(...known) / 2
+    let line = ''
+    let area = ''
     for (const [index, number] of numbers.entries()) {
       if (number === null) continue
       const x = (index / (numbers.length - 1)).toFixed(3)

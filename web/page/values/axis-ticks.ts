@@ -29,6 +29,7 @@ export function ticksFor(least: number, most: number): Ticks {
 
 function brief(number: number): string {
   const rounded = Number(number.toPrecision(13))
-  const [plain, scientific] = [String(rounded), rounded.toExponential()]
+  const plain = String(rounded)
+  const scientific = rounded.toExponential()
   return plain.length > scientific.length + 3 ? scientific : plain
 }

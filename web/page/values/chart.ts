@@ -56,7 +56,8 @@ export class Chart {
 
   /** Passes uPlot axis positions instead of raw values, because its own axes fail for very large, very small and nearly equal values. */
   draw({ times, lines, states }: ChartData): void {
-    let [least, most] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]
+    let least = Number.POSITIVE_INFINITY
+    let most = Number.NEGATIVE_INFINITY
     for (const { numbers } of lines) {
       for (const number of numbers) {
         if (number === null) continue
@@ -154,7 +155,8 @@ export class Chart {
 /** A value holds until the next one is set. The steps of uPlot would also draw a vertical line at the end of each gap. */
 function stepsOf(plot: UPlot, series: number): UPlot.Series.Paths {
   const stroke = new Path2D()
-  const [times, heights] = [plot.data[0], plot.data[series] ?? []]
+  const times = plot.data[0]
+  const heights = plot.data[series] ?? []
   const xOf = (index: number): number =>
     Math.round(plot.valToPos(times[Math.min(index, times.length - 1)]!, 'x', true))
   const yOf = (height: number): number => Math.round(plot.valToPos(height, 'y', true))

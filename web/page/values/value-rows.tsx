@@ -114,7 +114,9 @@ function Cells({
 }: PaneProps & { readonly row: ValueRow; readonly tabIndex: number }): VNode {
   const { table, plots } = pageState
   const node = table.nodes.get(row.node)
-  const [name, key, text] = [label(table.nameOf(row), 255), label(row.key, 700), plain(row.text)]
+  const name = label(table.nameOf(row), 255)
+  const key = label(row.key, 700)
+  const text = plain(row.text)
 
   const plot = (): void => {
     plots.toggle(row.key)

@@ -11,7 +11,10 @@ const FILES_MAX = 10_000
 const BYTES_MAX = 4_000_000_000
 /** Each file takes a round trip to a holder, so small ones are read ahead. */
 const AHEAD = { filesMax: 32, fileBytesMax: 131_072 }
-const [HEADER_BYTES, DESCRIPTOR_BYTES, ENTRY_BYTES, END_BYTES] = [30, 16, 46, 22]
+const HEADER_BYTES = 30
+const DESCRIPTOR_BYTES = 16
+const ENTRY_BYTES = 46
+const END_BYTES = 22
 /** ZIP flags: the checksum follows the content (bit 3), and the file name is UTF-8 (bit 11). */
 const FLAGS = 0x0808
 const DEFLATE = 8
@@ -62,7 +65,8 @@ export async function* archiveOf(
       early.set(next, pieces)
     }
 
-    const [name, timestamp] = [nameOf(file), timestampOf(file)]
+    const name = nameOf(file)
+    const timestamp = timestampOf(file)
     const kind: Slot[] = [
       [VERSION, 2],
       [FLAGS, 2],
@@ -124,7 +128,8 @@ async function* inBlocks(
   pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   total: number,
 ): AsyncGenerator<Uint8Array, number> {
-  let [done, sum] = [0, 0]
+  let done = 0
+  let sum = 0
   if (total === 0) yield blockHead(0)
   for await (const piece of pieces) {
     sum = crc32(piece, sum)

@@ -124,7 +124,8 @@ export class Recording {
   }
 
   #stepAt(at: number): number {
-    let [low, high] = [0, this.#moments.length]
+    let low = 0
+    let high = this.#moments.length
     while (low < high) {
       const middle = (low + high) >> 1
       if ((this.#moments[middle] as Moment).at <= at) low = middle + 1
@@ -165,7 +166,8 @@ export class Recording {
   }
 
   #count(): Timeline {
-    const [fromAt, toAt] = [this.#moments[0]?.at ?? 0, this.#moments.at(-1)?.at ?? 0]
+    const fromAt = this.#moments[0]?.at ?? 0
+    const toAt = this.#moments.at(-1)?.at ?? 0
     const bars = Array.from({ length: BARS }, (): [number, number] => [0, 0])
     for (const { at, kind } of this.#moments) {
       const bar = bars[Math.floor((BARS * (at - fromAt)) / (toAt - fromAt + 1))] ?? [0, 0]

@@ -102,7 +102,8 @@ function separationBy(
 ): (one: string, other: string) => boolean {
   const sideOf = sideFinder(sides)
   return (one, other) => {
-    const [here, there] = [sideOf(one), sideOf(other)]
+    const here = sideOf(one)
+    const there = sideOf(other)
     return here !== undefined && there !== undefined && here !== there
   }
 }

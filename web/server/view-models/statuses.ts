@@ -102,7 +102,8 @@ export class Statuses {
     const former = this.#times
     this.#times = new Map()
     const steady = (key: string, ageMs: number): number => {
-      const [exact, last = Number.NaN] = [Math.round(now - ageMs), former.get(key)]
+      const exact = Math.round(now - ageMs)
+      const last = former.get(key) ?? Number.NaN
       const at = Math.abs(exact - last) < NOISE_MS ? last : exact
       this.#times.set(key, at)
       return at

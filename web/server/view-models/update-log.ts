@@ -53,7 +53,8 @@ export class UpdateLog {
   ): void {
     const { peer, key } = event
     if (!key.startsWith(STATUS_PREFIX)) return
-    const [status, former] = [readStatus(event.value), readStatus(event.previous)]
+    const status = readStatus(event.value)
+    const former = readStatus(event.previous)
     const place = `${peer.uuid} ${key}`
     if (status?.state !== 'failed') this.#failures.delete(place)
     if (status === undefined || (status.state === former?.state && status.id === former.id)) return

@@ -127,7 +127,10 @@ function survey(
   begin: number,
   endAt: number,
 ): Record<'low' | 'high' | 'gap' | 'end', number> {
-  let [low, high, gap, end] = [-1, -1, -1, begin]
+  let low = -1
+  let high = -1
+  let gap = -1
+  let end = begin
   for (; end < points.length && points[end]! < endAt; end += 2) {
     const number = points[end + 1]!
     if (Number.isNaN(number)) gap = end

@@ -297,7 +297,8 @@ export class ValueTable {
 
   /** Adds a point in the past, and makes tabs ask for the line again. */
   #amend(entry: Entry, at: number, number: number): void {
-    const [lastAt, { length }] = [entry.points.at(-2), entry.points]
+    const lastAt = entry.points.at(-2)
+    const { length } = entry.points
     this.#addPoint(entry, at, number)
     if (entry.id === 0 || (entry.points.at(-2) === lastAt && entry.points.length === length)) return
     entry.revision++

@@ -125,7 +125,8 @@ export class Installer {
 
   /** Inspects the machine without changing it. @throws Error if another program uses the application's name. */
   async look(): Promise<Findings> {
-    const [machine, app] = [this.#machine, this.#app]
+    const machine = this.#machine
+    const app = this.#app
     const found = findUnits(machine, app)
     refuseForeign(machine, app, found)
     const reasons = await Promise.all(PLACES.map((place) => disk.whyVolatile?.(machine.at(place))))
@@ -186,7 +187,8 @@ export class Installer {
    */
   install(settings: Settings, options: RunOptions = {}): Promise<string[]> {
     const { isSettingsOnly, isWithoutNode = false, probationMs = 0 } = options
-    const [machine, app] = [this.#machine, this.#app]
+    const machine = this.#machine
+    const app = this.#app
     return this.#locked(async () => {
       if (!isSettingsOnly && machine.read(`${this.#incoming}/${BEGUN}`) === undefined) {
         throw new Error(`another lyre install of ${app} has begun there meanwhile`)
@@ -263,7 +265,8 @@ export class Installer {
 
   /** Removes the services and Lyre. The application, its data and the keys stay. */
   remove(): Promise<void> {
-    const [machine, app] = [this.#machine, this.#app]
+    const machine = this.#machine
+    const app = this.#app
     return this.#locked(async () => {
       await machine.remove(currentOf(app))
       await saveKeptNodes(machine, app, new Map())

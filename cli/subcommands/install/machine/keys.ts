@@ -26,7 +26,8 @@ export const PAIRING_MS = 180_000
 
 export function publicKeysOf(machine: Machine): PublicKeys {
   const idIn = (text = ''): string | undefined => /"publicKey":\s*"(\w+)"/.exec(text)?.[1]
-  const [own, next] = [machine.read(DEVICE_KEY), machine.read(`${DEVICE_KEY}-next`)]
+  const own = machine.read(DEVICE_KEY)
+  const next = machine.read(`${DEVICE_KEY}-next`)
   const isAdmitted = own?.includes('"network"')
   return {
     network: readNetworkKey(machine.at(NETWORK_KEY))?.publicKey,

@@ -88,7 +88,8 @@ export class FileJournal implements Journal {
     const names = await files.list()
     const pair = [journalFileOf(this.#name, 0), journalFileOf(this.#name, 1)] as const
 
-    const [torn, blank]: [string[], string[]] = [[], []]
+    const torn: string[] = []
+    const blank: string[] = []
     let latest: ReturnType<typeof decodeState>
     for (const file of pair) {
       const bytes = await files.read(file)

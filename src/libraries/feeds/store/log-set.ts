@@ -142,7 +142,8 @@ export class LogSet {
 
   async #end(log: Log): Promise<void> {
     const { onChange, onProblem } = this.#context
-    const [{ writer }, count] = [log.summary, this.#countUnread(log, log.span.last)]
+    const { writer } = log.summary
+    const count = this.#countUnread(log, log.span.last)
     await log.end()
     this.#logs = this.#logs.filter((other) => other !== log)
     if (count > 0) onProblem({ kind: 'dropped', writer, count })

@@ -139,7 +139,9 @@ export class Log implements Usage {
     const { id, origin, isOwn, epochRanges, span } = this
     const damaged = intersect(unite(this.#holes), [span])
     const ranges = subtract([span], damaged)
-    const [writer, since, bytes] = [this.#writer, this.#since, this.#bytes]
+    const writer = this.#writer
+    const since = this.#since
+    const bytes = this.#bytes
     this.#summary = { id, origin, writer, isOwn, epochRanges, ranges, damaged, since, bytes }
     return this.#summary
   }
@@ -289,7 +291,9 @@ export class Log implements Usage {
 
   #header(): Uint8Array {
     const { origin, epochRanges } = this
-    const [writer, since, stamp] = [this.#writer, this.#since, this.#context.now()]
+    const writer = this.#writer
+    const since = this.#since
+    const stamp = this.#context.now()
     return encodeBody({ origin, writer, stamp, since, epochRanges })
   }
 

@@ -93,7 +93,8 @@ async function replay(
 
   const damaged: Range[] = []
   let known: Knowledge | undefined
-  let [next, end] = [segment.first, 0]
+  let next = segment.first
+  let end = 0
 
   const bytes = await context.files.read(file)
   const records = [...recordsIn(file, 0, bytes)].filter((record) => !isPadding(record))

@@ -59,7 +59,9 @@ export async function readBatches(
 
   const batches: Batch[] = []
   const seekPoint = log.seekPointBefore(segment, from)
-  let [next, holeFirst, left] = [from, seekPoint.first, bytesMax]
+  let next = from
+  let holeFirst = seekPoint.first
+  let left = bytesMax
   search: for await (const piece of piecesOf(log, segment, seekPoint.offset)) {
     const instant = now()
     for (const { offset, content } of piece) {

@@ -27,7 +27,8 @@ import { WriteBatcher } from './write-batcher.ts'
 /** A sync that failed is tried again after this time, or after `syncMs` if that is longer. */
 const RETRY_MS = 5_000
 /** The bounds of the interval at which segments are checked for expiry. */
-const [EXPIRY_MS_MIN, EXPIRY_MS_MAX] = [100, 300_000]
+const EXPIRY_MS_MIN = 100
+const EXPIRY_MS_MAX = 300_000
 
 /**
  * Opens the store of a feed. Only one store at a time may use a folder, so the node has to hold its state folder.
@@ -132,7 +133,8 @@ class FileStore implements Store {
       await this.#attempt('delete old entries', () => this.#logSet.trim(this.bytesMax))
     }
     await this.#expire()
-    const [writer, wall] = [this.#writer, () => this.#clock.wall()]
+    const writer = this.#writer
+    const wall = () => this.#clock.wall()
     this.#writeBatcher = new WriteBatcher(this.#logSet, { ...context, writer, wall })
   }
 
@@ -142,7 +144,8 @@ class FileStore implements Store {
 
   async append(entry: Entry): ReturnType<Store['append']> {
     this.#checkOpen()
-    const [{ length }, { bytesMax }] = [entry.value, this]
+    const { length } = entry.value
+    const { bytesMax } = this
     if (length > bytesMax / 4) {
       throw new UsageError(
         `an entry of ${length} bytes needs a bytesMax of at least ${4 * length}, but the feed ${this.#name} has ${bytesMax}`,
@@ -175,7 +178,8 @@ class FileStore implements Store {
   }
 
   journal(name: string): FileJournal {
-    const [checkOpen, syncLater] = [() => this.#checkOpen(), () => this.#syncLater()]
+    const checkOpen = () => this.#checkOpen()
+    const syncLater = () => this.#syncLater()
     const journal =
       this.#journals.get(name) ?? new FileJournal(name, { ...this.#context, checkOpen, syncLater })
     this.#journals.set(name, journal)

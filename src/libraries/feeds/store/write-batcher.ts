@@ -108,7 +108,9 @@ export class WriteBatcher {
 
   async #writeCopies(origin: string, copies: Copy[]): Promise<void> {
     const [{ writer, batch }] = copies as [Copy]
-    let [count, bytes, tip] = [1, bytesOfBatch(batch), epochRangeOf(batch)]
+    let count = 1
+    let bytes = bytesOfBatch(batch)
+    let tip = epochRangeOf(batch)
     for (let next = copies[count]; next !== undefined; next = copies[++count]) {
       bytes += bytesOfBatch(next.batch)
       if (bytes > this.#stepBytes || next.writer !== writer || !isNext(next.batch, tip)) break

@@ -62,7 +62,8 @@ export class LinkedSite {
   }
 
   start(): void {
-    const [session, site] = [this.#session, this.#site]
+    const session = this.#session
+    const site = this.#site
     for (const group of session.settings.groups) {
       const filter = topicOf({ kind: 'shout', site, node: ANY, group })
       session.subscribe(filter, { retained: false }, (message) => this.#readShout(message))

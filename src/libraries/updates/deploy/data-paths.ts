@@ -20,7 +20,8 @@ export function dataOf(
   snapshot: FolderSnapshot | undefined,
   warn: (text: string) => void,
 ): Pick<Release, 'data' | 'notData'> {
-  const [data, notData] = [byName(history.data), byName(history.notData)]
+  const data = byName(history.data)
+  const notData = byName(history.notData)
   const claimed = byName(history.claims.flatMap(({ paths }) => paths))
   for (const [name, path] of byName(snapshot?.data)) {
     data.set(name, path)

@@ -89,7 +89,8 @@ export async function takeSnapshot(
 
   const pathsOf = (typed: readonly string[] = []): Promise<string[]> =>
     Promise.all(typed.map((path) => dataPathOf(store, folder, path)))
-  const [data, notData] = [await pathsOf(options.data), await pathsOf(options.notData)]
+  const data = await pathsOf(options.data)
+  const notData = await pathsOf(options.notData)
   // Returns a copy, because the caller releases the buffer.
   const read = async (piece: number): Promise<Uint8Array | undefined> =>
     kept[piece]?.slice() ?? (await snapshot.read(piece))
@@ -129,7 +130,8 @@ export function refuseIncomplete(
 
 function firstDifference(former: Listing, later: Listing): string | undefined {
   const differs = (name: string): boolean => {
-    const [one, other] = [former.get(name), later.get(name)]
+    const one = former.get(name)
+    const other = later.get(name)
     return one?.kind !== other?.kind || (one?.kind !== 'folder' && one?.version !== other?.version)
   }
   return [...former.keys(), ...later.keys()].find(differs)

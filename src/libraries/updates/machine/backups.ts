@@ -192,7 +192,8 @@ export class Backups {
   async #moveBack(name: string, place: string, visible: ReleaseFolder): Promise<boolean> {
     const root = this.#root
     const { disk, store } = root
-    const [from, to] = [root.at(place, name), visible.pathOf(name)]
+    const from = root.at(place, name)
+    const to = visible.pathOf(name)
     const link = `../${linkTo(CURRENT, name)}`
     if ((await store.stat(from)) === undefined) return true
     if ((await targetAt(disk, from)) === link) return true

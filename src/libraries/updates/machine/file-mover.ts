@@ -136,7 +136,8 @@ class Moving {
   async #hasIdleJournal(): Promise<boolean> {
     const store = this.#store
     const path = `${this.move.from}-journal`
-    const [before, real] = [await store.stat(path), await orAbsent(store.resolve(path))]
+    const before = await store.stat(path)
+    const real = await orAbsent(store.resolve(path))
     if (before === undefined || real === undefined) return false
     if ((await listPrograms(store.disk)).some(({ paths }) => leadsInto(paths, real))) return false
     return (await store.stat(path))?.version === before.version
@@ -168,7 +169,8 @@ class Moving {
     const { disk } = this.#store
     let hasAny = false
     for (const ending of this.#endings) {
-      const [from, to] = [this.move.from + ending, this.move.to + ending]
+      const from = this.move.from + ending
+      const to = this.move.to + ending
       if (!(await isSameFile(disk, from, to))) {
         await disk.rm(to, { force: true })
         await orAbsent(disk.link(from, to))

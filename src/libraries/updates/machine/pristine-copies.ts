@@ -75,7 +75,8 @@ export class PristineCopies {
     await disk.mkdir(folder, OWNER)
     const copy = async ({ name, bytes }: FileEntry): Promise<void> => {
       for (const releaseFolder of releaseFolders) {
-        const [from, to] = [store.join(releaseFolder, name), store.join(folder, name)]
+        const from = store.join(releaseFolder, name)
+        const to = store.join(folder, name)
         const stats = await orAbsent(disk.stat(from))
         if (!stats?.isFile() || stats.size !== bytes) continue
         await disk.mkdir(disk.path.dirname(to), { recursive: true })

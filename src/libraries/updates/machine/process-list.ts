@@ -30,7 +30,8 @@ export async function listPrograms(disk: Disk): Promise<Program[]> {
   const pids = (await list('/proc')).filter((name) => /^\d+$/.test(name))
   if (pids.length === 0) return []
 
-  const [own, boot] = [await follow('/proc/self'), await read('/proc/sys/kernel/random/boot_id')]
+  const own = await follow('/proc/self')
+  const boot = await read('/proc/sys/kernel/random/boot_id')
   const statOf = async (pid: string): Promise<string[]> => {
     const stat = await read(`/proc/${pid}/stat`)
     return stat.slice(stat.lastIndexOf(')') + 2).split(' ')

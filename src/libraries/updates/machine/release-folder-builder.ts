@@ -70,7 +70,8 @@ export async function buildReleaseFolder(
 
   const write = async (state: EntryState): Promise<void> => {
     const { name, kind, content = '' } = state
-    const [path, original] = [releaseFolder.pathOf(name), store.join(originals, name)]
+    const path = releaseFolder.pathOf(name)
+    const original = store.join(originals, name)
     if (kind === 'link') {
       await disk.symlink(content, path)
       return await attributes.dateLink(path, state.modifiedAt)
@@ -160,7 +161,8 @@ export async function restoreReleaseFolder(
     await buildReleaseFolder(root, tempPath, { ...input, plan: { ...plan, written, copied: [] } })
     for (const name of outermost) await backups.clear(outgoing.folder, name, REASONS.inTheWay)
     for (const name of outermost) {
-      const [from, to] = [store.join(tempPath, name), outgoing.pathOf(name)]
+      const from = store.join(tempPath, name)
+      const to = outgoing.pathOf(name)
       await changeFolder(disk, disk.path.dirname(from), () =>
         changeFolder(disk, disk.path.dirname(to), () => disk.rename(from, to)),
       )

@@ -172,18 +172,15 @@ export class ReleaseFolders {
    * it stops, and the new program needs it at once. If a move fails, tidy() retries it.
    */
   async followSaves<Result>(state: UpdateState, trial: () => Promise<Result>): Promise<Result> {
-    const [outgoing, visible] = [outgoingIn(state), visibleIn(state)]
-    const [data, carried] = [
-      new DataPaths(state.pending?.data ?? state.data),
-      new DataPaths(state.carried),
-    ]
+    const outgoing = outgoingIn(state)
+    const visible = visibleIn(state)
+    const data = new DataPaths(state.pending?.data ?? state.data)
+    const carried = new DataPaths(state.carried)
     const names = new Set([...data.names, ...carried.names])
     if (outgoing === undefined || visible === undefined || names.size === 0) return await trial()
 
-    const [from, to] = [
-      await this.#releaseFolderOf(nameOf(outgoing)),
-      await this.#releaseFolderOf(nameOf(visible)),
-    ]
+    const from = await this.#releaseFolderOf(nameOf(outgoing))
+    const to = await this.#releaseFolderOf(nameOf(visible))
     const shared = this.#sharedData(data)
 
     let work: Promise<void> = Promise.resolve()
@@ -287,7 +284,8 @@ export class ReleaseFolders {
     const versions = this.#versions
     const { bestEffort } = this.#root
     const { pending } = state
-    const [visible, outgoing] = [visibleIn(state), outgoingIn(state)]
+    const visible = visibleIn(state)
+    const outgoing = outgoingIn(state)
     const isRollback = pending?.kind === ROLLBACK
 
     if (outgoing !== undefined && !isRollback) {
@@ -324,7 +322,8 @@ export class ReleaseFolders {
     await versions.finishSwitch(visible, outgoing)
     if (to === undefined) return
 
-    const [data, carried] = [new DataPaths(state.data), new DataPaths(state.carried)]
+    const data = new DataPaths(state.data)
+    const carried = new DataPaths(state.carried)
     // The remaining steps are best-effort, so that a full disk does not block the version.
     if (pending !== undefined) {
       await bestEffort.attempt(
@@ -432,7 +431,8 @@ export class ReleaseFolders {
   }
 
   #localFiles(state: UpdateState, sides: Sides): LocalFiles {
-    const [data, carried] = [new DataPaths(state.data), new DataPaths(state.carried)]
+    const data = new DataPaths(state.data)
+    const carried = new DataPaths(state.carried)
     const kept = new Set(state.pending?.leftOut)
     const excluded = new ExcludedPaths(state.exclude)
     return new LocalFiles(this.#root, this.#mover, this.#backups, {
@@ -507,7 +507,8 @@ export class ReleaseFolders {
     }
 
     for (const { name, isLink } of conflicts) {
-      const [path, place] = [join(to, name), join(folder, name)]
+      const path = join(to, name)
+      const place = join(folder, name)
       await versions.replaceByLink(name, async () => {
         if ((await store.stat(place)) !== undefined)
           return await this.#backups.clear(to, name, REASONS.inTheWay)

@@ -101,7 +101,8 @@ export class SharedData {
     const merged: string[] = []
 
     const plan = async (name: string): Promise<void> => {
-      const [from, to] = [releaseFolder.pathOf(name), this.#pathOf(name)]
+      const from = releaseFolder.pathOf(name)
+      const to = this.#pathOf(name)
       const stats = await orAbsent(disk.lstat(from))
       if (stats === undefined || (await releaseFolder.placeOf(name, stats)) !== undefined) return
       if (await leadsTo(disk, to, from)) return
@@ -119,7 +120,8 @@ export class SharedData {
         const isReplaced = await this.#replaceFile(name, from, isInUse).catch(() => false)
         if (!isReplaced) await this.#backups.clear(this.#folder, name, REASONS.earlier, from)
         if (!isInUse) this.#lateSaves.set(name, stampOf(stats))
-        const [link, linkBack] = [linkTo(DATA, name), linkTo(releaseFolder.name, name)]
+        const link = linkTo(DATA, name)
+        const linkBack = linkTo(releaseFolder.name, name)
         moves.push({ from, to, link, linkBack, needsLink: true })
       }
     }
@@ -279,7 +281,8 @@ export class SharedData {
 
     for (const path of this.#data.paths) {
       const name = bareName(path)
-      const [own, target] = [releaseFolder.pathOf(name), linkTo(DATA, name)]
+      const own = releaseFolder.pathOf(name)
+      const target = linkTo(DATA, name)
       const folders = foldersAbove(name)
       if (!(await releaseFolder.inspector.isFolder(folders[0] ?? ''))) continue
       if (!(await makeFoldersAbove(disk, releaseFolder.folder, name, this.#folder))) continue
@@ -328,8 +331,10 @@ export class SharedData {
   /** Replaces a regular file atomically, so that a program that starts meanwhile finds it. @returns false for other entries. */
   async #replaceFile(name: string, from: string, isInUse: boolean): Promise<boolean> {
     const { store, disk } = this.#root
-    const [to, tempPath] = [this.#pathOf(name), this.#root.at(TEMP_SAVE)]
-    const [earlier, later] = [await disk.lstat(to), await disk.lstat(from)]
+    const to = this.#pathOf(name)
+    const tempPath = this.#root.at(TEMP_SAVE)
+    const earlier = await disk.lstat(to)
+    const later = await disk.lstat(from)
     if (!earlier.isFile() || !later.isFile() || earlier.ino === later.ino) return false
     for (const ending of SIDECAR_SUFFIXES) {
       if ((await store.stat(to + ending)) ?? (await store.stat(from + ending))) return false

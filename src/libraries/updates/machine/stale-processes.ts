@@ -66,7 +66,8 @@ export async function findStaleProgram(
     return around === undefined ? undefined : { releaseFolder: around, isCertain: false }
   }
 
-  let [stale, hasSuccessor]: [Program | undefined, boolean] = [undefined, false]
+  let stale: Program | undefined = undefined
+  let hasSuccessor: boolean = false
   for (const program of programs) {
     const origin = await originOf(program)
     if (origin === undefined) continue

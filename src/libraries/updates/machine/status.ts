@@ -60,7 +60,8 @@ export class FolderStatus {
     { state, id, name, has, error, putAside = [] }: Update,
     { stored, isIdle }: { readonly stored: UpdateState; readonly isIdle: boolean },
   ): void {
-    const [scope, topic] = [this.#scope, this.#topic]
+    const scope = this.#scope
+    const topic = this.#topic
     const text = `the update to version ${shortId(id)}`
     this.#setVersion(has)
     if (state === 'full' || (state === 'waiting' && !isIdle)) {

@@ -110,7 +110,9 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
 
   const carried = [...wasCarried.paths]
   const copied: LocalEntry[] = []
-  const [moved, same, inTheWay]: [string[], string[], string[]] = [[], [], []]
+  const moved: string[] = []
+  const same: string[] = []
+  const inTheWay: string[] = []
   for (const local of locals) {
     const { name, isChanged } = local
     const state = wanted.get(name)

@@ -132,7 +132,9 @@ export class Updates {
   }
 
   #askForPackages(): void {
-    const [{ lyre }, { to, packages }, group] = [this.#hub, this.#options, this.#group]
+    const { lyre } = this.#hub
+    const { to, packages } = this.#options
+    const group = this.#group
     if (!packages) return
     const key = packagesKey(placeOf(`${to} ${packages}`), group)
     lyre.set(key, packages, { group })

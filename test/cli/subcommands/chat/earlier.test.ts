@@ -63,7 +63,8 @@ const line = (said: string, ageMs = 60_000) => ({ uuid: UUID, name: 'eve', text:
 
 t.test('a latecomer gets shouts once, with their ages, also of absent authors', async (t) => {
   const { simulation, node, chat, settle } = createRoom(t)
-  const [ada, zyre] = [await chat('ada'), await node('zyre')]
+  const ada = await chat('ada')
+  const zyre = await node('zyre')
   await settle()
 
   zyre.shout('CHAT', 'ok')
@@ -94,7 +95,8 @@ t.test('a latecomer gets shouts once, with their ages, also of absent authors', 
 t.test('each line of a busy room comes either live or as an earlier one', async (t) => {
   const { simulation, chat, settle } = createRoom(t)
   simulation.setLinks({ latencyMs: 40 })
-  const [ada] = [await chat('ada'), await chat('bob')]
+  const ada = await chat('ada')
+  await chat('bob')
   await settle()
   const said = Array.from({ length: 100 }, (_, index) => `${index}`)
   for (const [index, each] of said.entries()) simulation.schedule(index * 30, () => ada.say(each))
@@ -109,7 +111,8 @@ t.test('each line of a busy room comes either live or as an earlier one', async 
 
 t.test('after a lost connection, both sides get only what they missed', async (t) => {
   const { simulation, chat, settle } = createRoom(t)
-  const [ada, bob] = [await chat('ada'), await chat('bob')]
+  const ada = await chat('ada')
+  const bob = await chat('bob')
   await settle()
   ada.say('ok')
   await settle()
@@ -127,7 +130,9 @@ t.test('after a split with people on both sides, all get the lines of the other'
   const { simulation, chat, settle } = createRoom(t)
   const ada = await chat('ada')
   ada.say('hello')
-  const [al, bob, bea] = [await chat('al'), await chat('bob'), await chat('bea')]
+  const al = await chat('al')
+  const bob = await chat('bob')
+  const bea = await chat('bea')
   await settle()
   simulation.partition([[ada.lyre, al.lyre]])
   await simulation.run(40_000)
@@ -144,7 +149,8 @@ t.test('after a split with people on both sides, all get the lines of the other'
 
 t.test('a line that is on its way over a slow link is not shown as an earlier one', async (t) => {
   const { simulation, node, chat, settle } = createRoom(t)
-  const [ada, eve] = [await chat('ada'), await node('eve')]
+  const ada = await chat('ada')
+  const eve = await node('eve')
   await settle()
   ada.say('before')
   const bob = await chat('bob')
@@ -192,7 +198,8 @@ t.test('only members get lines, each of them once, and a left room is forgotten'
   const { chat, stranger, settle } = createRoom(t)
   const ada = await chat('ada')
   ada.say('hello')
-  const [outsider, member] = [await stranger('out', {}, 'OPS'), await stranger('in', {})]
+  const outsider = await stranger('out', {}, 'OPS')
+  const member = await stranger('in', {})
   await settle()
   for (const type of ['ask', 'get', 'get']) {
     for (const { send } of [outsider, member]) send(ada.lyre, type)

@@ -26,7 +26,8 @@ function open(lyre: Lyre, print?: (group: string, line: string) => void) {
     nameOf: ({ name }) => name,
     isIgnored: () => false,
   }
-  const [sent, received] = [new SentFiles(lyre, options), new ReceivedFiles(lyre, options)]
+  const sent = new SentFiles(lyre, options)
+  const received = new ReceivedFiles(lyre, options)
   sent.enter(lyre)
   received.enter(lyre)
   const shows = (part: string) => lines.next(part, (line) => line.includes(part))
@@ -88,7 +89,8 @@ t.test(
       await simulation.run(2_000)
       return chat
     }
-    const [ada, bob] = [await enter('ada'), await enter('bob')]
+    const ada = await enter('ada')
+    const bob = await enter('bob')
     simulation.disk(ada.lyre).writeFile('/menu', 'soup')
     ada.sent.toRoom('CHAT', '/menu')
     await simulation.run(5_000)

@@ -27,7 +27,9 @@ function createRoom(t: Test) {
 
 t.test('a topic outlives its author, and only members see it, once', async (t) => {
   const { chat } = createRoom(t)
-  const [ada, bob, other] = [await chat('ada'), await chat('bob'), await chat('other', 'OPS')]
+  const ada = await chat('ada')
+  const bob = await chat('bob')
+  const other = await chat('other', 'OPS')
   ada.status.setTopic('CHAT', 'tea')
   const eva = await chat('eva')
   void ada.lyre.stop()
@@ -38,7 +40,8 @@ t.test('a topic outlives its author, and only members see it, once', async (t) =
 
 t.test('a topic that is typed right after /join replaces the one of the room', async (t) => {
   const { simulation, chat } = createRoom(t)
-  const [ada, bob] = [await chat('ada'), await chat('bob', 'OPS')]
+  const ada = await chat('ada')
+  const bob = await chat('bob', 'OPS')
   for (const text of ['x', 'y', 'z']) ada.status.setTopic('CHAT', text)
   bob.lyre.join('CHAT')
   bob.status.setTopic('CHAT', 'new')
@@ -56,7 +59,8 @@ t.test('members agree on one of the topics that they set at once', async (t) => 
 
 t.test('a member that was cut off learns of a removed topic, and of who is away', async (t) => {
   const { simulation, chat } = createRoom(t)
-  const [ada, bob] = [await chat('ada'), await chat('bob')]
+  const ada = await chat('ada')
+  const bob = await chat('bob')
   ada.status.setTopic('CHAT', 'tea')
   await simulation.run(1_000)
   simulation.partition([[ada.lyre], [bob.lyre]])

@@ -130,7 +130,8 @@ test('taken ports of an inbox or a hub are problems', async (t) => {
 
 test('the ports of a running service are no problem for itself', async (t) => {
   const node = await network()
-  const [mailbox, hub] = [String(await freePort()), await freePort()]
+  const mailbox = String(await freePort())
+  const hub = await freePort()
   const flags = ['--mailbox-port', mailbox, '--gossip-bind', `tcp://127.0.0.1:${hub}`]
   const service = [...node, ...flags, '--state', t.testdir({})]
   await startPipe(t, service, 'service')

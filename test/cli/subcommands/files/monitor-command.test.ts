@@ -8,7 +8,8 @@ import { NEEDS_PROC } from '../../../support/platform.ts'
 
 t.test('a command is a problem while it fails', NEEDS_PROC, async (t) => {
   const folder = newFolder(t)
-  let [round, problem] = []
+  let round: (context) => Promise<void>
+  let problem: string | undefined
   const lyre = {
     every(_, given) {
       round = given

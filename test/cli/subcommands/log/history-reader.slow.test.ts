@@ -27,7 +27,8 @@ t.test('a long history is read in small parts', async (t) => {
   writeFileSync(join(folder, '00000001-20231114T221320Z.ndjson'), text)
   const { signal } = new AbortController()
   const printError = () => t.fail('nothing is wrong')
-  let [next, most] = [1, 0]
+  let next = 1
+  let most = 0
   for await (const some of readHistory(folder, { signal, bar, printError })) {
     most = Math.max(most, some.length)
     for (const line of some) if (plain(line) !== String(next++)) t.fail(plain(line))

@@ -156,7 +156,8 @@ t.test('--log saves the records of the nodes, and log query reads them', async (
 
 t.test('a repro file is replayed with or without logs, as it was run', async (t) => {
   const options = { seed: 7, nodes: 3, ms: 30_000, fidelity: 'message' } as const
-  const [plain, logged] = [planRun(options), planRun({ ...options, log: 'warning' })]
+  const plain = planRun(options)
+  const logged = planRun({ ...options, log: 'warning' })
   const files = await Promise.all(
     [plain, logged].map(async (plan) => {
       const file = join(newFolder(t), 'repro.json')

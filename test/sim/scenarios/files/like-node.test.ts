@@ -130,7 +130,8 @@ t.test(
     const main = `import fs from 'fs'; import { pipeline } from 'stream/promises'; ${IDLE}
     const [folder] = process.argv.slice(2); fs.mkdirSync(folder, { recursive: true })
     await pipeline(['hello'], fs.createWriteStream(folder + '/a', { fs: undefined }))
-    const [from, to] = [await fs.promises.open(folder + '/a'), await fs.promises.open('b', 'w')]
+    const from = await fs.promises.open(folder + '/a')
+    const to = await fs.promises.open('b', 'w')
     await pipeline(fs.createReadStream(null, { fd: from }), fs.createWriteStream(null, { fd: to }))
     await from.close(); await to.close(); console.log(fs.readFileSync('b', 'utf8'))`
     const folder = newFolder(t)

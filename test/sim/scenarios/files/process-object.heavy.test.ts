@@ -118,7 +118,8 @@ t.test('a node that does not start is tried again, except before any fault', asy
 
 t.test('the sockets of ZeroMQ are simulated without a node', async (t) => {
   const main = `import { Pull, Push } from 'lyre/zeromq'
-    const [pull, push] = [new Pull(), new Push()]
+    const pull = new Pull()
+    const push = new Push()
     await pull.bind('tcp://127.0.0.1:5555'); push.connect('tcp://127.0.0.1:5555')
     await push.send('hello'); console.log(String(await pull.receive()))`
   const schedule = [fault('kill', 2_000, 500)]
@@ -173,7 +174,8 @@ t.test('callbacks and replacements inside objects and arrays end with the proces
     class Listener { #id = id; onData(note) { note('class ' + this.#id) } }
     open({ on: [{ onData: (note) => note('plain ' + id) }, new Listener()] })
     if (id === '0') setTimeout(() => { try { process.exit() } finally { pin.write() } }, 1_000)`
-  const [listeners, seen] = [[], []]
+  const listeners = []
+  const seen = []
   const pins = Object.freeze([{ write: () => seen.push('written') }])
   const hardware = { open: ({ on }) => listeners.push(...on), board: { pins } }
   const tell = () => listeners.map((one) => one.onData((text) => seen.push(text)))

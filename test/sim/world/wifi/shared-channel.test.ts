@@ -172,7 +172,8 @@ t.test('nodes use the same air at both fidelities, and airtime() changes no run'
     }
     return { ...simulation.airtime(), digest: simulation.digest() }
   }
-  const [wire, message] = [await play('wire'), await play('message')]
+  const wire = await play('wire')
+  const message = await play('message')
   for (const purpose of ['beacons', 'heartbeats', 'messages']) {
     const ratio = message.byPurpose[purpose].mean / wire.byPurpose[purpose].mean
     t.ok(ratio > 0.7 && ratio < 1.4, `${purpose}: ${ratio}`)

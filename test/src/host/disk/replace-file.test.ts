@@ -100,7 +100,8 @@ t.test('a new folder, the text and the new name are synced, in this order', POSI
 t.test(
   'the draft that a power failure left is removed, and that of another writer is not',
   async (t) => {
-    const [left, busy] = ['.lyre-000000000000.draft', '.lyre-111111111111.draft']
+    const left = '.lyre-000000000000.draft'
+    const busy = '.lyre-111111111111.draft'
     const path = t.testdir({ [left]: 'secret', [busy]: '' })
     fs.utimesSync(join(path, left), 1, 1)
     replaceFile(join(path, 'key'), 'new', true)

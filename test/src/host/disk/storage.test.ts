@@ -67,7 +67,8 @@ t.test(
   NEEDS_PROC,
   async (t) => {
     const root = t.testdir({})
-    const [path, lock] = [join(root, 'state'), join(root, 'state/lyre.lock')]
+    const path = join(root, 'state')
+    const lock = join(root, 'state/lyre.lock')
     const folder = systemStorage.folder(path)
     const release = folder.claim()
     fs.renameSync(path, join(root, 'old'))

@@ -67,7 +67,8 @@ t.test(
   NEEDS_PROC,
   async (t) => {
     const path = t.testdir()
-    const [one, other] = [systemStorage.folder(path), systemStorage.folder(path)]
+    const one = systemStorage.folder(path)
+    const other = systemStorage.folder(path)
     const empty = () => {
       for (const name of fs.readdirSync(path)) fs.rmSync(join(path, name))
     }

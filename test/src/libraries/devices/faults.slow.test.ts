@@ -101,7 +101,8 @@ async function play(seed: number, field: Field): Promise<string[]> {
   const isStolen = random.chance(0.6)
 
   for (let step = 0; step < 14; step++) {
-    const [pi, owner] = [random.pick(PIS), random.pick(['laptop', 'desktop'])]
+    const pi = random.pick(PIS)
+    const owner = random.pick(['laptop', 'desktop'])
     const list = devices(nodes.get(owner) as Lyre)
     const action = random.pick([
       'revoke',
@@ -229,7 +230,8 @@ t.test('300 broken connections lose and double nothing', async (t) => {
   t.teardown(() => simulation.stop())
   const network = await simulatedDevices(simulation)
   network.admit('door')
-  const [laptop, door] = [network.node('laptop'), network.node('door')]
+  const laptop = network.node('laptop')
+  const door = network.node('door')
   const heard: number[] = []
   door.on('whisper', ({ content }) => heard.push(Number(text(content))))
   for (const node of [laptop, door]) await node.start()

@@ -46,7 +46,8 @@ t.test('a link to the network key leads to the device key too', async (t) => {
 
 t.test('a program on another port obeys a revocation that its machine has saved', async (t) => {
   const { simulation, network } = await begin(t)
-  const [laptop, door] = [network.node('laptop'), network.node('door')]
+  const laptop = network.node('laptop')
+  const door = network.node('door')
   const [apart, reader] = ['door', 'reader'].map((name) => network.node(name, { beaconPort: 5680 }))
   for (const node of [laptop, door, apart, reader]) await node?.start()
   await simulation.run(3_000)

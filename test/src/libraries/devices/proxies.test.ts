@@ -100,7 +100,8 @@ t.test(
       values: ['*'],
     })
     const valueTopics = () => Object.keys(broker.retained()).filter((topic) => /heat/.test(topic))
-    const [sensor, unnamed] = [await node('sensor'), await node('sensor', { name: undefined })]
+    const sensor = await node('sensor')
+    const unnamed = await node('sensor', { name: undefined })
     for (const lyre of [sensor, unnamed]) lyre.set('heat', 20, { keepMs: 600_000 })
     await simulation.run(1_500)
     await until(sensor.stop())

@@ -6,7 +6,8 @@ import { household } from '../../../support/rights.ts'
 
 async function workshop(t, rules) {
   const house = await household(t, ['worker', 'boss'], rules)
-  const [worker, boss] = [await house.node('worker'), await house.node('boss')]
+  const worker = await house.node('worker')
+  const boss = await house.node('boss')
   const pull = new Pull({ context: new Context({ lyre: worker }) })
   const push = new Push({ context: new Context({ lyre: boss }) })
   await house.until(pull.bind('lyre://jobs'))

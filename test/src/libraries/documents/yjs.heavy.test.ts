@@ -388,7 +388,8 @@ async function meetRaw(t, options) {
   const { simulation, ada, bob } = await meet(t, options)
   bob.provider.close()
   const channel = bob.lyre.channel('yjs/notes')
-  const [kinds, warnings] = [[], []]
+  const kinds = []
+  const warnings = []
   channel.on('message', ({ content }) => content.length === 2 && kinds.push(content[0][0]))
   ada.lyre.on('warning', ({ code, text }) => warnings.push(`${code}: ${text}`))
   await simulation.run(100)
@@ -397,7 +398,11 @@ async function meetRaw(t, options) {
   return { simulation, ada, say, kinds, warnings }
 }
 
-const [AWARENESS, QUESTION, DOCUMENT, CHANGE, SUMMARY] = [0, 1, 2, 3, 6]
+const AWARENESS = 0
+const QUESTION = 1
+const DOCUMENT = 2
+const CHANGE = 3
+const SUMMARY = 6
 
 t.test('an update that would take too much memory is refused with one warning', async (t) => {
   const { simulation, ada, say, warnings } = await meetRaw(t, { limits: { jsonBytesMax: 65_536 } })

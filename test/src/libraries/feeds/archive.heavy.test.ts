@@ -30,7 +30,8 @@ function entryOf(number, value = number, epoch = 'a') {
 
 t.test('entries of a feed become lines of JSON, until the signal ends the call', async (t) => {
   const farm = new Farm()
-  const [writer, logger] = [await farm.open('bed'), await farm.open('logger')]
+  const writer = await farm.open('bed')
+  const logger = await farm.open('logger')
   const ids = [await writer.append({ a: 1 }), await writer.append(Uint8Array.of(0, 255))]
   const ending = new AbortController()
   const saving = saveFeed(logger.lyre, logger.feed, { to: '/log', signal: ending.signal })

@@ -38,7 +38,8 @@ const textsOf = ({ lyre }, code) =>
 async function faultyMember({ farm, network }) {
   const lyre = network.node('faulty')
   const channel = lyre.channel('lyre/feeds/farm')
-  const [seen, offered] = [[], new Map()]
+  const seen = []
+  const offered = new Map()
   const sendTo = (peer, message) =>
     channel.send(peer, splitMessage(encodeFeedMessage(message), 65_536)[0])
 
@@ -89,7 +90,8 @@ async function faultyMember({ farm, network }) {
 t.test('feeds.md 9.2, 9.3: no member writes as another, or hides its entries', async (t) => {
   const world = await farmOf(t, ['door', 'logger', 'faulty'])
   const { farm, open } = world
-  const [door, logger] = [await open('door'), await open('logger')]
+  const door = await open('door')
+  const logger = await open('logger')
   void saveFeed(logger.lyre, logger.feed, { to: '/saved' })
   await door.append(1)
   const faulty = await faultyMember(world)
@@ -117,7 +119,8 @@ t.test('feeds.md 9.2, 9.3: no member writes as another, or hides its entries', a
 t.test('feeds.md 9.4: no member confirms or forgets for another reader', async (t) => {
   const world = await farmOf(t, ['panel', 'valve', 'faulty'])
   const { farm, open, read } = world
-  const [panel, valve] = [await open('panel'), await read('valve')]
+  const panel = await open('panel')
+  const valve = await read('valve')
   await farm.run(2_000)
   const reader = readerKeyOf('valve', valve.lyre.stableId)
   await valve.stop()
@@ -148,7 +151,8 @@ t.test('feeds.md 9.4: no member confirms or forgets for another reader', async (
 
 t.test('feeds.md 9.7: entries wait while their writer lacks the right', async (t) => {
   const { farm, owner, laptop, open, read } = await farmOf(t, ['bed', 'logger'])
-  const [bed, logger] = [await open('bed'), await read('logger')]
+  const bed = await open('bed')
+  const logger = await read('logger')
   listFeeds(laptop)
   await bed.append(1)
   await logger.has(1)
@@ -187,7 +191,8 @@ t.test('feeds.md 9.7: the backlog of a slow reader ends with the revocation', as
 
 t.test('a keeper counts once it has the right, and its copies outlive a replacement', async (t) => {
   const { farm, owner, open, read, replace } = await farmOf(t, ['bed', 'nas', 'logger'])
-  const [bed, nas] = [await open('bed'), await open('nas', { keeper: true })]
+  const bed = await open('bed')
+  const nas = await open('nas', { keeper: true })
   await bed.append(1)
   await t.rejects(farm.until(bed.feed.fetched({ timeoutMs: 2_000 })), { name: 'TimeoutError' })
   for (const node of [bed, nas]) t.match(textsOf(node, 'forbidden'), [/allow nas keep farm/])
@@ -205,14 +210,16 @@ t.test('a keeper counts once it has the right, and its copies outlive a replacem
 
 t.test('feeds.md 9.1, 9.5: the way to an enforced list loses and doubles nothing', async (t) => {
   const { farm, owner, open, read } = await farmOf(t, ['pi', 'nas'], { enforce: false })
-  const [sensor, logger] = [{ name: 'sensor' }, { name: 'logger' }]
+  const sensor = { name: 'sensor' }
+  const logger = { name: 'logger' }
   const before = [await farm.open('pi', {}, sensor), await farm.reader('nas', {}, logger)]
   await before[0].append(1)
   await before[1].has(1)
   await before[1].stop()
   await before[0].append(2)
   await before[0].stop()
-  const [writer, reader] = [await open('pi', {}, sensor), await read('nas', logger)]
+  const writer = await open('pi', {}, sensor)
+  const reader = await read('nas', logger)
   await writer.append(3)
   await reader.has(2)
   await farm.until(owner.enforce())

@@ -9,7 +9,8 @@ t.test('a reader that was away and a keeper that lags cause no repeat', async (t
   const meet = async (last, isKeeperHere) => {
     await farm.cron('sensor', numbers(values.length + 1, last))
     const keeper = isKeeperHere ? [await farm.open('barn', { keeper: true })] : []
-    const [sensor, logger] = [await farm.open('sensor'), await farm.reader()]
+    const sensor = await farm.open('sensor')
+    const logger = await farm.reader()
     await farm.run(10_000)
     values.push(...logger.values)
     for (const node of [...keeper, sensor, logger]) await node.stop()

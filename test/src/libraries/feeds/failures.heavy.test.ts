@@ -9,7 +9,8 @@ const large = (count) => numbers(1, count).map((number) => `${number}`.padEnd(4_
 
 t.test('a reader that loses power repeats only its last five seconds', async (t) => {
   const farm = new Farm()
-  const [sensor, logger] = [await farm.open('sensor'), await farm.reader()]
+  const sensor = await farm.open('sensor')
+  const logger = await farm.reader()
   await sensor.append(1)
   await farm.run(7_000)
   await sensor.append(2)
@@ -81,7 +82,8 @@ t.test('a reader waits for what an absent writer has, and reads later epochs', a
 
 t.test('a full disk rejects an append, and a keeper tries again', async (t) => {
   const farm = new Farm()
-  const [sensor, logger] = [await farm.open('sensor'), await farm.reader()]
+  const sensor = await farm.open('sensor')
+  const logger = await farm.reader()
   const barn = await farm.open('barn', { keeper: true })
   farm.disk('barn').isFull = true
   const before = await sensor.append(1)
@@ -97,7 +99,8 @@ t.test('a full disk rejects an append, and a keeper tries again', async (t) => {
 
 t.test('a handler that throws ends read(), and its entry comes again', async (t) => {
   const farm = new Farm()
-  const [sensor, logger] = [await farm.open('sensor'), await farm.open('logger')]
+  const sensor = await farm.open('sensor')
+  const logger = await farm.open('logger')
   await sensor.appendEach([1, 2, 3])
   const seen = []
   const handler = ({ value }) => {
@@ -131,14 +134,16 @@ t.test('clones and restored backups lose and repeat nothing', async (t) => {
 
 t.test('a cloned reader obeys its name, also a new one', async (t) => {
   const farm = new Farm()
-  const [control, valve] = [await farm.open('control'), await farm.reader('valve')]
+  const control = await farm.open('control')
+  const valve = await farm.reader('valve')
   await control.append('fan on', { to: 'fan' })
   await control.append('open', { to: 'valve' })
   await valve.has(1)
   await valve.stop()
   for (const machine of ['twin', 'fan']) farm.disk(machine).restore(farm.disk('valve').snapshot())
   const twin = await farm.reader('twin', {}, { name: 'valve' })
-  const [again, fan] = [await farm.reader('valve'), await farm.reader('fan')]
+  const again = await farm.reader('valve')
+  const fan = await farm.reader('fan')
   await control.append('close', { to: 'valve' })
   await farm.run(3_000)
   t.same([twin.values, again.values, fan.values], [['close'], ['close'], ['fan on']])
@@ -183,7 +188,8 @@ t.test('nonsense and floods of a peer are counted, and the feed goes on', async 
 
 t.test('a reader that hangs and a disk that refuses are problems while they last', async (t) => {
   const farm = new Farm()
-  const [sensor, logger] = [await farm.open('sensor'), await farm.open('logger')]
+  const sensor = await farm.open('sensor')
+  const logger = await farm.open('logger')
   const codes = () =>
     [sensor, logger].flatMap(({ lyre }) => lyre.problems().map(({ code }) => code))
   let finish: ((value?: unknown) => void) | undefined

@@ -50,7 +50,9 @@ export class Farm {
   /** Also reads. */
   async reader(machine = 'logger', options = {}, nodeOptions = {}, readOptions = {}) {
     const node = await this.open(machine, options, nodeOptions)
-    const [entries, values, gaps] = [[], [], []]
+    const entries = []
+    const values = []
+    const gaps = []
     node.feed.on('gap', (gap) => gaps.push(gap))
     const reading = node.feed.read((entry) => {
       entries.push(entry)

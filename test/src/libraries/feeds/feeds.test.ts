@@ -42,7 +42,8 @@ t.test('a node reads its own entries, also without a state folder', async (t) =>
 
 t.test('only the named node gets an entry, and only its handler confirms it', async (t) => {
   const farm = new Farm()
-  const [control, logger] = [await farm.open('control'), await farm.reader()]
+  const control = await farm.open('control')
+  const logger = await farm.reader()
   const id = await control.append('open', { to: 'valve' })
   await t.rejects(farm.until(control.feed.fetched({ timeoutMs: 8_000 })), { name: 'TimeoutError' })
   const valve = await farm.open('valve')
@@ -93,7 +94,8 @@ t.test('after a reboot of the holder, ages are unknown and commands expire', asy
 
 t.test('the status has the backlog of each reader, and peers can list it', async (t) => {
   const farm = new Farm()
-  const [sensor, logger] = [await farm.open('sensor'), await farm.reader()]
+  const sensor = await farm.open('sensor')
+  const logger = await farm.reader()
   await sensor.appendEach(numbers(1, 3))
   await logger.has(3)
   await logger.stop()
@@ -124,7 +126,8 @@ t.test('a node that asks once gets the entries of a moment ago', async (t) => {
 
 t.test('a reader without a disk has a backlog only while it is present', async (t) => {
   const farm = new Farm()
-  const [sensor, keeper] = [await farm.open('sensor'), await farm.open('keeper', { keeper: true })]
+  const sensor = await farm.open('sensor')
+  const keeper = await farm.open('keeper', { keeper: true })
   const visitor = await farm.reader('visitor', { memory: true })
   const id = await sensor.append(1)
   await farm.until(sensor.feed.delivered(id))
@@ -163,7 +166,8 @@ t.test('read() ends with its signal, and a handler can close its feed', async (t
   const farm = new Farm()
   const node = await farm.open('solo')
   await node.appendEach([1, 2, 3])
-  const [values, ending] = [[], new AbortController()]
+  const values = []
+  const ending = new AbortController()
   const take = (then) => async (entry) => {
     values.push(entry.value)
     await then()

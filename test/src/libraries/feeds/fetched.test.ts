@@ -51,7 +51,8 @@ t.test('entries that were fetched once stay so when the keeper deletes them', as
 
 t.test('a reader that has finished all and left has fetched it', async (t) => {
   const farm = new Farm()
-  const [sensor, logger] = [await farm.open('sensor'), await farm.open('logger')]
+  const sensor = await farm.open('sensor')
+  const logger = await farm.open('logger')
   await sensor.append(1, { to: 'logger' })
   const ending = new AbortController()
   await farm.until(logger.feed.read(() => ending.abort(), { signal: ending.signal }))

@@ -80,7 +80,8 @@ t.test('an order stays delivered when its reader goes back and finds it expired'
 
 t.test('readers with one name are two, and a keeper passes on that one is forgotten', async (t) => {
   const farm = new Farm()
-  const [sensor, barn] = [await farm.open('sensor'), await farm.open('barn', { keeper: true })]
+  const sensor = await farm.open('sensor')
+  const barn = await farm.open('barn', { keeper: true })
   for (const machine of ['one', 'other']) {
     await sensor.append(machine)
     await poll(farm, {}, machine, 'pi')
@@ -308,7 +309,8 @@ for (const small of ['keeper', 'writer']) {
 t.test('a reader that begins now waits for nothing old that holders lack', async (t) => {
   const farm = new Farm()
   await farm.open('barn', { keeper: true, bytesMax: 65_536 })
-  const [gone, brief] = [await farm.open('gone'), await farm.open('brief', { keepMs: 1_000 })]
+  const gone = await farm.open('gone')
+  const brief = await farm.open('brief', { keepMs: 1_000 })
   await gone.appendEach(large(40))
   await brief.append('old')
   await farm.run(5_000)

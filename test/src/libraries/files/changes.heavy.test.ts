@@ -64,7 +64,8 @@ t.test('a fetch that waits for the disk can be aborted, and ends with its node',
 
 /** Whether two disks have the same content. Comparing millions of bytes by t.same() takes seconds. */
 function isSame(one: MemoryDisk, other: MemoryDisk, name: string): boolean {
-  const [here, there] = [one.files.get(`/in/${name}`), other.files.get(`/${name}`)]
+  const here = one.files.get(`/in/${name}`)
+  const there = other.files.get(`/${name}`)
   return Buffer.compare(here?.content ?? Buffer.of(1), there?.content ?? Buffer.of(2)) === 0
 }
 

@@ -147,7 +147,7 @@ t.test('files and folders that not even their owner can read are updated', async
 t.test('after a power cut, no file is torn and no entry looks foreign', async (t) => {
   const three = { ...ONE, 'app/key': '640 three', 'app/fixed/a': '400 three' }
   const lines = new Set([ONE, TWO].flatMap(Object.values).map((line) => line.split(' ')[1]))
-  for (let [cutAt, isCut] = [1, true]; isCut; cutAt += CUT_STEP) {
+  for (let cutAt = 1, isCut = true; isCut; cutAt += CUT_STEP) {
     const disk = new MemoryDisk({}, cutAt)
     await fetch(disk, ONE)
 

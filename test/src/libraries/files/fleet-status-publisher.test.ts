@@ -32,7 +32,8 @@ async function fetch(simulation, lyre) {
 /** ada offers a folder, and bob has not fetched it. */
 async function createPair() {
   const simulation = new Simulation({ seed: 1 })
-  const [ada, bob] = [await start(simulation, 'ada'), await start(simulation, 'bob')]
+  const ada = await start(simulation, 'ada')
+  const bob = await start(simulation, 'bob')
   const shared = await share(simulation, ada)
   const [{ key }] = ada.ownValues()
   const reach = (state) => simulation.runUntil(() => shared.fleet[0]?.state === state)

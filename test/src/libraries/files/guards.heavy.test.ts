@@ -86,7 +86,8 @@ t.test('a fetch or list with a signal leaves nothing in the signal or the node',
 
 t.test('nodes that stop during a fetch leave no timer', async (t) => {
   const world = new World()
-  const [ada, bob] = [new Lyre({}, world.host()), new Lyre({}, world.host())]
+  const ada = new Lyre({}, world.host())
+  const bob = new Lyre({}, world.host())
   await Promise.all([ada.start(), bob.start()])
   const theirs = new MemoryDisk({ '/a': new Uint8Array(3 * MIB) })
   void new Share(theirs, ada, { group: 'G', paths: ['/a'] }).open()

@@ -23,7 +23,8 @@ const problemOf = (lyre, code) =>
 
 t.test('a publisher without the right learns the rule, and offers once it has it', async (t) => {
   const fleet = await setUp(t)
-  const [laptop, pi1] = [await fleet.start('laptop'), await fleet.follow('pi1')]
+  const laptop = await fleet.start('laptop')
+  const pi1 = await fleet.follow('pi1')
   const pi2 = await fleet.start('pi2')
   await t.rejects(fleet.share(pi2, 'one'), /pi2 may not share shop\/app.*lyre allow pi share/)
   await t.rejects(fleet.wait(fleet.deploy(pi2, 'one')), /lyre allow pi update shop\/app/)
@@ -45,7 +46,8 @@ t.test('a publisher without the right learns the rule, and offers once it has it
 
 t.test('a machine without rights passes a release on, and nobody can change it', async (t) => {
   const fleet = await setUp(t)
-  const [builder, pi1] = [await fleet.start('builder'), await fleet.follow('pi1')]
+  const builder = await fleet.start('builder')
+  const pi1 = await fleet.follow('pi1')
   const { seen, say } = await fleet.record()
   await fleet.wait(fleet.deploy(builder, 'one'))
   await fleet.wait(pi1.stop())
@@ -87,8 +89,10 @@ for (const [title, aheadMs] of [
   t.test(`${title} number of a thief blocks no update, and allows no replay`, async (t) => {
     const fleet = await setUp(t)
     const { simulation } = fleet
-    const [laptop, pi1] = [await fleet.start('laptop'), await fleet.follow('pi1')]
-    const [thief, { seen, say }] = [await fleet.start('thief'), await fleet.record()]
+    const laptop = await fleet.start('laptop')
+    const pi1 = await fleet.follow('pi1')
+    const thief = await fleet.start('thief')
+    const { seen, say } = await fleet.record()
     await fleet.wait(fleet.deploy(laptop, 'one'))
     const { key, value } = seen.findLast(({ value }) => value.release)
 
@@ -138,7 +142,8 @@ t.test('the same files spread again when another device signs them', async (t) =
 
 t.test('a device that may only share neither installs nor hides an update', async (t) => {
   const fleet = await setUp(t)
-  const [builder, reader] = [await fleet.start('builder'), await fleet.start('reader')]
+  const builder = await fleet.start('builder')
+  const reader = await fleet.start('reader')
   await fleet.follow('pi1')
   await fleet.share(builder, 'one')
   await fleet.until('pi1', 'one')
@@ -154,7 +159,8 @@ t.test('a device that may only share neither installs nor hides an update', asyn
 
 t.test('the right for one name gives no folder of another name', async (t) => {
   const fleet = await setUp(t)
-  const [laptop, reader] = [await fleet.start('laptop'), await fleet.start('reader')]
+  const laptop = await fleet.start('laptop')
+  const reader = await fleet.start('reader')
   await fleet.follow('pi1')
   await fleet.wait(fleet.deploy(laptop, 'one'))
   await fleet.change(laptop, (list) => list.allow('reader', 'update', 'other'))
@@ -200,7 +206,8 @@ t.test('a member that claims to be a machine steers no rollout of named machines
 /** pi1 has had `db` and `main` as data from a device that is revoked, and pi2 is new. */
 async function loseSigner(t) {
   const fleet = await setUp(t)
-  const [laptop, thief] = [await fleet.start('laptop'), await fleet.start('thief')]
+  const laptop = await fleet.start('laptop')
+  const thief = await fleet.start('thief')
   await fleet.follow('pi1')
   await fleet.wait(fleet.deploy(thief, 'one', { data: ['db/', 'main'] }))
   await fleet.change(laptop, (list) => list.revoke('thief'))
@@ -239,7 +246,8 @@ t.test('after enforce, a new laptop continues what unsigned offers have begun', 
   const { simulation, network } = fleet
   network.giveKey('old')
   network.allow('key-only', 'join', '')
-  const [laptop, old] = [await fleet.start('laptop'), await fleet.start('old')]
+  const laptop = await fleet.start('laptop')
+  const old = await fleet.start('old')
   const pi1 = await fleet.follow('pi1')
   simulation.setWallClock(old, 1e12)
   const share = await fleet.share(old, 'one')
@@ -273,13 +281,15 @@ t.test('a version that was signed before enforce goes on spreading', async (t) =
 t.test('a plain fetch continues its folder after enforce, and takes no replay', async (t) => {
   const fleet = await setUp(t, { enforce: false })
   const { simulation } = fleet
-  const [laptop, builder] = [await fleet.start('laptop'), await fleet.start('builder')]
+  const laptop = await fleet.start('laptop')
+  const builder = await fleet.start('builder')
   const fetchOn = async (machine, options = {}) => {
     const lyre = await fleet.start(machine)
     offers(lyre, 'G', (offer) => offer.fetch({ to: '/opt', ...options }))
     return lyre
   }
-  const [pi1, pi2] = [await fetchOn('pi1'), await fetchOn('pi2')]
+  const pi1 = await fetchOn('pi1')
+  const pi2 = await fetchOn('pi2')
   await fleet.share(builder, 'one')
   await fleet.until('pi1', 'one')
   await fleet.change(laptop, (list) => list.enforce())

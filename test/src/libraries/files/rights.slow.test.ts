@@ -24,6 +24,12 @@ function addFaults({ simulation, network }, field: Field): void {
   })
 }
 
+function admitVisitors(network): void {
+  network.allow('key-only', 'join', '')
+  network.giveKey('old')
+  for (const name of VISITORS) network.admit(name)
+}
+
 /** @returns what went wrong. */
 async function play(seed: number, field: Field): Promise<string[]> {
   const fleet = await createSignedFleet({ seed })
@@ -31,11 +37,11 @@ async function play(seed: number, field: Field): Promise<string[]> {
   const random = new Random(seed)
   const wrong: string[] = []
 
-  network.allow('key-only', 'join', '')
-  network.giveKey('old')
-  for (const name of VISITORS) network.admit(name)
-  const [laptop, builder] = [await fleet.start('laptop'), await fleet.start('builder')]
-  const [thief, old] = [await fleet.start('thief'), await fleet.start('old')]
+  admitVisitors(network)
+  const laptop = await fleet.start('laptop')
+  const builder = await fleet.start('builder')
+  const thief = await fleet.start('thief')
+  const old = await fleet.start('old')
   const reader = await fleet.record()
 
   const follow = (machine) =>
@@ -52,7 +58,9 @@ async function play(seed: number, field: Field): Promise<string[]> {
   simulation.setWallClock(thief, random.pick([0, 1e15, 2 ** 52 - 2e12, 6e15]))
   for (const lyre of [old, reader.lyre]) simulation.setWallClock(lyre, 1e13)
 
-  let [count, isBusy, isRevoked] = [0, false, false]
+  let count = 0
+  let isBusy = false
+  let isRevoked = false
   const deploy = (lyre, text: string) => fleet.deploy(lyre, text, { waitMs: 5_000 })
   const deployNext = () => deploy(random.pick([laptop, builder]), `honest ${++count}`)
   const revoke = async () => {

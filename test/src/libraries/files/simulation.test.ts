@@ -45,7 +45,8 @@ t.test('a folder arrives after a power cut, and the same seed repeats the run', 
 t.test('small files survive a power cut right after their fetch', async (t) => {
   for (let seed = 1; seed <= 6; seed++) {
     const simulation = new Simulation({ seed })
-    const [ada, bob] = [simulation.createLyre(), simulation.createLyre()]
+    const ada = simulation.createLyre()
+    const bob = simulation.createLyre()
     const paths = ['/app/a', '/app/lib/b']
     for (const path of paths) simulation.disk(ada).writeFile(path, path)
     await Promise.all([ada.start(), bob.start()])
@@ -66,7 +67,8 @@ t.test('small files survive a power cut right after their fetch', async (t) => {
 
 t.test('a fetch that commit 08de43b began goes on', async (t) => {
   const simulation = new Simulation({ seed: 1 })
-  const [ada, bob] = [simulation.createLyre({ name: 'ada' }), simulation.createLyre()]
+  const ada = simulation.createLyre({ name: 'ada' })
+  const bob = simulation.createLyre()
   const large = Buffer.concat([1, 2, 3].map((byte) => Buffer.alloc(2 ** 20, byte)))
   const list = '0a87f67ba4586b6541e890e5eec92699df84eab78290e536232b847ebe22775600000001'
   const disk = simulation.disk(bob)

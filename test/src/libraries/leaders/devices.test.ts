@@ -36,7 +36,8 @@ t.test('a device without the right moves no election and no fence', async (t) =>
   const { network, admit, start, until, run } = await plant(t)
   network.admit('reader', { roles: ['reader'] })
   for (const name of ['a', 'door']) admit(name)
-  const [a, door] = [await start('a'), await start('door')]
+  const a = await start('a')
+  const door = await start('door')
   const reader = await start('reader', { name: 'a' })
   const claim = { voters: ['a'], leaseMs, votes: true, contends: true, leads: 99, term: 99 }
   reader.lyre.set('lyre/leaders/pump', claim)
@@ -87,7 +88,8 @@ t.test('a revoked leader has a successor, and names with a slash can vote', asyn
 t.test('a voter waits until its machine may use its name', async (t) => {
   const { owner, admit, start, until, run } = await plant(t)
   for (const name of ['pi', 'a']) admit(name)
-  const [pi, a] = [await start('pi', { name: 'nas' }), await start('a')]
+  const pi = await start('pi', { name: 'nas' })
+  const a = await start('a')
   void vote(pi.lyre, 'pump', { voters: ['nas'], leaseMs })
   a.contend(['nas'])
   await run(4_000)

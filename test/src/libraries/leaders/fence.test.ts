@@ -222,7 +222,8 @@ t.test('calls do not queue up behind a card that fails slowly', async (t) => {
 t.test('a node that starts again reads what another has fenced meanwhile', async (t) => {
   const { simulation, elect, pass } = await createPlant()
   const create = () => simulation.createLyre({ state: 'state' }, { machine: 'valve' })
-  const [one, other] = [create(), create()]
+  const one = create()
+  const other = create()
   for (const lyre of [one, other]) {
     await simulation.runUntil(lyre.start())
     await pass(await elect(), lyre)

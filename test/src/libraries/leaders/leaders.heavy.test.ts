@@ -20,7 +20,8 @@ const problemOf = (lyre, code) => lyre.problems().find((one) => one.code === cod
 /** A network whose nodes contend for `pump`. `terms` has each term that was won. */
 function createPlant(options = {}, settings = {}) {
   const simulation = new Simulation({ seed: 1, ...settings })
-  const [terms, warnings] = [[], []]
+  const terms = []
+  const warnings = []
   const listen = (lyre) => lyre.on('warning', (event) => warnings.push({ lyre, ...event }))
   const create = (name, more = {}) =>
     listen(simulation.createLyre({ name, state: 'state', ...more }))
@@ -38,7 +39,8 @@ function createPlant(options = {}, settings = {}) {
   const leaders = () => terms.filter(({ isLeader }) => isLeader()).map(({ lyre }) => lyre)
   /** @returns the milliseconds until the next term. */
   const nextTerm = async () => {
-    const [count, beganAt] = [terms.length, simulation.now]
+    const count = terms.length
+    const beganAt = simulation.now
     await simulation.runUntil(() => terms.length > count)
     return simulation.now - beganAt
   }
@@ -346,7 +348,8 @@ t.test('terms go on rising when other voters take over', async (t) => {
 
 t.test('a voter that returns with a higher term makes the terms rise again', async (t) => {
   const { simulation, create, contend, addVoter, restart, terms, nextTerm } = createPlant()
-  const [a, b] = [create('a'), await addVoter('b')]
+  const a = create('a')
+  const b = await addVoter('b')
   for (const count of [1, 2]) {
     await contend(a, {}, () => 1)
     await simulation.runUntil(() => terms.length === count)
@@ -426,7 +429,8 @@ for (const [fate, end, codes] of [
 
 t.test('a latecomer learns of the leader, its successor, and the end of both', async (t) => {
   const { simulation, create, leader, terms, nextTerm } = await createRunning()
-  const [watcher, seen] = [create('w', { want: [] }), []]
+  const watcher = create('w', { want: [] })
+  const seen = []
   watchLeader(watcher, 'pump', (now) => seen.push(now))
   await watcher.start()
   await simulation.runUntil(() => seen.length === 1)
@@ -463,7 +467,8 @@ t.test('metrics show who leads, and how many voters are missing', async (t) => {
 
 t.test('work that hangs after a lost lease is a problem, and so is the empty role', async (t) => {
   const { simulation, create, contend, addVoter, nextTerm } = createPlant()
-  const [lyre, voter] = [create('a'), await addVoter('b')]
+  const lyre = create('a')
+  const voter = await addVoter('b')
   let end = (_result) => undefined
   await contend(lyre, {}, () => new Promise((resolve) => (end = resolve)))
   await nextTerm()
@@ -482,7 +487,8 @@ t.test('work that hangs after a lost lease is a problem, and so is the empty rol
 
 t.test('a contender that cannot reach the leader says that this may be the cause', async (t) => {
   const { simulation, create, contend, addVoter, nextTerm, leaders } = createPlant()
-  const [leader, other] = [create('a'), create('b')]
+  const leader = create('a')
+  const other = create('b')
   simulation.partition([[leader], [other]])
   await Promise.all([contend(leader), addVoter('c')])
   await nextTerm()

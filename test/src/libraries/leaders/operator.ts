@@ -15,7 +15,8 @@ const FILES = voteFilesOf('pump').map((name) => `state/leaders/${name}`)
 
 /** Call it in the function of the scenario. Some operators change the list, and some change cards. */
 export function createOperator() {
-  const [changesList, changesCards] = [Math.random() < 0.5, Math.random() < 0.5]
+  const changesList = Math.random() < 0.5
+  const changesCards = Math.random() < 0.5
   /** By machine: the index of its list. */
   const steps = new Map(MACHINES.map((name) => [name, 0]))
   const backups = new Map()
@@ -25,7 +26,8 @@ export function createOperator() {
   async function configure({ lyre, name, calm }, takePart) {
     let changed = new AbortController()
     lyre.every(2_000, () => {
-      const [step, least] = [steps.get(name), Math.min(...steps.values())]
+      const step = steps.get(name)
+      const least = Math.min(...steps.values())
       // A change that has begun is finished after the storm.
       const hasBegun = Math.max(...steps.values()) > least
       const isDue = calm() ? hasBegun : changesList && Math.random() < 0.3

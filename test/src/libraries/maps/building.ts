@@ -45,7 +45,8 @@ export class Building {
   /** Starts a node on a machine, and opens the map. */
   async open(machine, options = {}, nodeOptions = {}) {
     const lyre = this.node(machine, { ...(options.memory && { state: undefined }), ...nodeOptions })
-    const [warnings, conflicts] = [[], []]
+    const warnings = []
+    const conflicts = []
     lyre.on('warning', ({ code }) => code.startsWith('map-') && warnings.push(code))
     const listen = (map) => map.on('conflict', (conflict) => conflicts.push(conflict))
     const map = await this.until(openMap(lyre, 'doors', options).then(listen))

@@ -127,7 +127,8 @@ t.test('a signature counts for one map only', async (t) => {
   const { building } = await office(t)
   const [laptop, door] = await building.openAll('laptop', 'door-1')
   const carrier = building.node('door-2')
-  const [from, to] = [carrier.channel('lyre/maps/lockers'), carrier.channel('lyre/maps/doors')]
+  const from = carrier.channel('lyre/maps/lockers')
+  const to = carrier.channel('lyre/maps/doors')
   from.on('message', ({ content }) => content[0][1] === 2 && to.shout(content))
   await building.until(carrier.start())
   const lockers = await building.until(openMap(laptop.lyre, 'lockers'))

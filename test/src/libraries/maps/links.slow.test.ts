@@ -33,7 +33,8 @@ async function play(seed: number): Promise<string[]> {
   for (let step = 0; step < 4; step++) {
     const { lyre, map } = await simulation.runUntil(open(`laptop-${step}`, true))
     const heal = simulation.partition([names.filter(() => random.chance(0.4))])
-    const [key, value] = [`card/${step}`, step]
+    const key = `card/${step}`
+    const value = step
     map.set(key, value).then(
       () => acknowledged.set(key, value),
       () => {},

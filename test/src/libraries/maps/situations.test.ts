@@ -142,7 +142,8 @@ t.test('a damaged record is reported, and a peer supplies it', async (t) => {
     await hall.synced()
   }
   for (const node of [hall, door]) await node.stop()
-  const [disk, path] = [building.disk('door'), building.fileOf('door')]
+  const disk = building.disk('door')
+  const path = building.fileOf('door')
   const bytes = disk.readFile(path)
   bytes[Buffer.from(bytes).indexOf('Bob')] ^= 1
   disk.writeFile(path, bytes)
@@ -160,7 +161,8 @@ t.test('a value that fails its validator is stored and passed on, but hidden', a
   const validate = (value) =>
     typeof value === 'number' ? { value: 2 * value } : { issues: [{ message: 'no number' }] }
   const keys = { limit: { '~standard': { version: 1, vendor: 'test', validate } } }
-  const [hall, door] = [await building.open('hall'), await building.open('door', { keys })]
+  const hall = await building.open('hall')
+  const door = await building.open('door', { keys })
   const seen = []
   door.map.watch('*', ({ value }) => seen.push(value))
   await t.rejects(door.set('limit', 'high'), { name: 'UsageError', message: /limit is invalid/ })
@@ -329,7 +331,8 @@ t.test('a file that cannot be read, or is of a later version, is left alone', as
   const building = new Building(t)
   const before = await building.open('door')
   await building.until(before.map.close())
-  const [disk, path] = [building.disk('door'), building.fileOf('door')]
+  const disk = building.disk('door')
+  const path = building.fileOf('door')
   disk.isBroken = true
   await t.rejects(building.until(openMap(before.lyre, 'doors')), { code: 'EIO' })
   disk.isBroken = false

@@ -182,10 +182,8 @@ export class Storm {
     const before = (await map.review()).find((entry) => entry.key === key)
     const replaced = before && this.#writes.get(idOf(before))
     const id = idOf({ key, writer: lyre.name, writtenAt: Math.max(0, lyre.clock.wall()) })
-    const [isDelete, expiresMs] = [
-      random.below(3) === 0,
-      random.pick([undefined, undefined, 15_000]),
-    ]
+    const isDelete = random.below(3) === 0
+    const expiresMs = random.pick([undefined, undefined, 15_000])
     const endsAt = isDelete ? 0 : this.#simulation.now + (expiresMs ?? Number.POSITIVE_INFINITY)
     const write = { key, id, endsAt, replaces: replaced ? [replaced.id, ...replaced.replaces] : [] }
     // A clock that stands before 1970 gives two writes the same id.

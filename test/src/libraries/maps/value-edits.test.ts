@@ -56,7 +56,8 @@ t.test('update() brings no key back, and writes nothing that is wrong', async (t
 
 t.test('set() warns only of what the program could not know that it removes', async (t) => {
   const building = new Building(t)
-  const [door, desk] = [await building.open('door'), await building.open('desk', OLDER)]
+  const door = await building.open('door')
+  const desk = await building.open('desk', OLDER)
   const texts = []
   desk.lyre.on('warning', ({ text }) => texts.push(text))
 

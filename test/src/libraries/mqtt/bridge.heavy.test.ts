@@ -35,7 +35,8 @@ function createHouse(t) {
 /** A bridge on `pi`, and the node `kitchen`. */
 async function startHouse(t, options = {}) {
   const house = createHouse(t)
-  const [pi, kitchen] = [await house.node('pi'), await house.node('kitchen')]
+  const pi = await house.node('pi')
+  const kitchen = await house.node('kitchen')
   const running = await house.bridge(pi, { values: ['*'], groups: ['CHAT'], ...options })
   return { ...house, pi, kitchen, running }
 }

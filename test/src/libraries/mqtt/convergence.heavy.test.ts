@@ -192,7 +192,8 @@ t.test('a broker that answers nothing is a problem', async (t) => {
 
 t.test('subscribers learn what went while a broker without persistence restarted', async (t) => {
   const { region, broker, stable } = await linked(t)
-  const [loft, shed] = [await region.node('barn', 'loft'), await region.node('barn', 'shed')]
+  const loft = await region.node('barn', 'loft')
+  const shed = await region.node('barn', 'shed')
   await region.run(500)
   await region.until(shed.stop())
   await region.run(100)
@@ -354,7 +355,8 @@ t.test('a retained device for which there was no room enters when another one ex
 t.test('a device that retains without a pause holds up no read, and stays fresh', async (t) => {
   const region = new Region(t)
   const ada = await region.node('house', 'ada')
-  const [ages, say] = [[], () => region.broker.publish('home/meter', '{"n":1}', { retain: true })]
+  const ages = []
+  const say = () => region.broker.publish('home/meter', '{"n":1}', { retain: true })
   const repeat = () => say() ?? ada.clock.schedule(0.5, repeat)
   repeat()
   await region.bridge('house', { devices: ['home/+'] })

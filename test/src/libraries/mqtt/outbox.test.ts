@@ -3,7 +3,8 @@ import { BrokerOutbox } from '../../../../src/libraries/mqtt/outbox.ts'
 import { SizeLimit } from '../../../../src/libraries/mqtt/size-limit.ts'
 
 function createOutbox() {
-  const [sent, deferred] = [[], []]
+  const sent = []
+  const deferred = []
   const client = {
     publish: (_, payload) => sent.push(`client ${payload.length}`),
     stream: { writableLength: 0, write: (bytes) => sent.push(bytes.toString('hex')) },

@@ -133,7 +133,8 @@ t.test('the serving program learns of its errors', async (t) => {
     },
   }
 
-  const [errors, warnings] = [[], []]
+  const errors = []
+  const warnings = []
   bob.on('warning', ({ code, text }) => warnings.push(`${code}: ${text}`))
   serve(bob, lamp, handlers, { onError: (error, call) => errors.push({ error, ...call }) })
 
@@ -279,7 +280,8 @@ t.test(
       },
     }
     for (const node of [ada, bob]) serve(node, lamp, handlers)
-    const [toBob, toAda] = [use(ada, lamp), use(bob, lamp)]
+    const toBob = use(ada, lamp)
+    const toAda = use(bob, lamp)
     const message = /bytes of JSON, and the limit is 2000; .* raise limits.jsonBytesMax of bob/
     t.equal(await run(toBob.size(new Uint8Array(100_000))), 100_000)
     t.match(await failure(toBob.size('x'.repeat(3_000))), { code: 'arguments', message })

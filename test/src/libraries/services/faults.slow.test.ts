@@ -245,7 +245,8 @@ t.test('calls keep their promises', async (t) => {
 
 t.test('a visitor finds no server while two have crashed and two are cut off', async (t) => {
   const seed = 359_732_821_954
-  const [run, field] = [new Run(seed), new Field(seed)]
+  const run = new Run(seed)
+  const field = new Field(seed)
   await run.check(field)
   t.same([...run.faults, ...field.errors], [])
   t.equal(run.counts.unserved, 1)

@@ -39,7 +39,9 @@ const first = (stream) => stream[Symbol.asyncIterator]().next()
 
 t.test('a call without the right reaches no validator', async (t) => {
   const { node, outcome, change } = await household(t, ['door', 'panel', 'reader'], RULES)
-  const [door, panel, reader] = [await node('door'), await node('panel'), await node('reader')]
+  const door = await node('door')
+  const panel = await node('panel')
+  const reader = await node('reader')
   const validate = (value) => story.push('validate') && { value }
   const story = serveLock(
     door,
@@ -58,7 +60,8 @@ t.test('a call without the right reaches no validator', async (t) => {
 
 t.test('a caller leaves out a server without the right', async (t) => {
   const { node, outcome, until, change } = await household(t, ['door', 'panel', 'reader'], RULES)
-  const [panel, reader] = [await node('panel'), await node('reader')]
+  const panel = await node('panel')
+  const reader = await node('reader')
   const stolen = serveLock(reader)
   const missing = /^unserved: .*reader may not serve lock.*lyre allow reader serve lock$/
   t.match(await outcome(use(panel, lock).open()), missing)
@@ -93,7 +96,8 @@ t.test('a stable id that two devices claim names no server', async (t) => {
 
 t.test('open calls end with their rule, or their device', async (t) => {
   const { simulation, node, outcome, change, revoke } = await household(t, ['door', 'panel'], RULES)
-  const [door, panel] = [await node('door'), await node('panel')]
+  const door = await node('door')
+  const panel = await node('panel')
   const story = serveLock(door)
   const remote = use(panel, lock)
   const ends = [remote.turn(), remote.turn(), first(remote.watch())].map((call) =>
@@ -116,7 +120,8 @@ t.test('calls leave a server that loses its right', async (t) => {
     ['door', 'gate', 'panel'],
     [...RULES, 'gate serve lock'],
   )
-  const [door, panel] = [await node('door'), await node('panel')]
+  const door = await node('door')
+  const panel = await node('panel')
   serveLock(door)
   const [turn] = [use(panel, lock).turn(), use(panel, lock).hold()].map((call) =>
     call.catch(({ code, message }) => `${code}: ${message}`),
@@ -132,7 +137,8 @@ t.test('a node checks its own rights for a peer without a list', async (t) => {
   const rules = ['key-only join', 'key-only serve lock', 'key-only call lock.*']
   const { network, node, outcome } = await household(t, ['reader'], rules)
   network.giveKey('old')
-  const [old, reader] = [await node('old'), await node('reader')]
+  const old = await node('old')
+  const reader = await node('reader')
   const stories = [serveLock(old), serveLock(reader)]
   t.match(await outcome(use(reader, lock).open()), /^forbidden: .*reader may not call/)
   t.match(await outcome(use(old, lock).open()), /^forbidden: .*reader may not serve/)
@@ -141,7 +147,8 @@ t.test('a node checks its own rights for a peer without a list', async (t) => {
 
 t.test('until the list is enforced, both sides only warn of calls', async (t) => {
   const { node, outcome } = await household(t, ['door', 'panel'], [], { enforce: false })
-  const [door, panel] = [await node('door'), await node('panel')]
+  const door = await node('door')
+  const panel = await node('panel')
   serveLock(door)
   t.equal(await outcome(use(panel, lock).open()), 'door for panel')
   for (const { refusals } of [door, panel]) {

@@ -439,7 +439,8 @@ t.test(
 t.test('a fetch whose laptop has left gives way to a deploy in another series', async (t) => {
   const site = await createSite(['a', 'b'])
   const { simulation, nodes } = site
-  const [first, second] = [await site.laptop('1'.repeat(500_000)), await site.laptop('two')]
+  const first = await site.laptop('1'.repeat(500_000))
+  const second = await site.laptop('two')
   const heal = simulation.partition([[nodes.a, first]])
   simulation.setLink(first, nodes.a, { bandwidthBytes: 10_000 })
   void deploy(first, 'G', '/app', { probationMs: 0 })

@@ -118,7 +118,8 @@ t.test('the power may fail after each step, and the next call finishes', async (
 
 t.test('it takes over a plain folder on a real disk', NEEDS_LINKS, async (t) => {
   const root = t.testdir({ app: { main: 'new' }, opt: { app: { main: 'old', '.env': 'secret' } } })
-  const [folder, to] = [join(root, 'app'), join(root, 'opt')]
+  const folder = join(root, 'app')
+  const to = join(root, 'opt')
   const read = (name) => readFileSync(join(to, 'app', name), 'utf8')
   await installVersion(folder, { to, group: 'G' })
   t.same([read('main'), read('.env')], ['new', 'secret'])

@@ -24,11 +24,10 @@ async function callsInATurn(call) {
 
 t.test('a loop of calls that never wait lets the event loop turn, also if they fail', async (t) => {
   const open = socketsOf(t)
-  const [push, pull] = [open(zmq.Push), open(zmq.Pull, { receiveTimeout: 0 })]
-  const [alone, router] = [
-    open(zmq.Push, { sendTimeout: 0 }),
-    open(zmq.Router, { mandatory: true }),
-  ]
+  const push = open(zmq.Push)
+  const pull = open(zmq.Pull, { receiveTimeout: 0 })
+  const alone = open(zmq.Push, { sendTimeout: 0 })
+  const router = open(zmq.Router, { mandatory: true })
   await join('inproc://a', pull, push)
   await join('inproc://b', router, open(zmq.Dealer))
   for (const call of [
@@ -43,7 +42,8 @@ t.test('a loop of calls that never wait lets the event loop turn, also if they f
 
 t.test('a loop that works on each message lets the event loop turn between them', async (t) => {
   const open = socketsOf(t)
-  const [push, pull] = [open(zmq.Push), open(zmq.Pull)]
+  const push = open(zmq.Push)
+  const pull = open(zmq.Pull)
   await join('inproc://a', pull, push)
   for (const job of 'abcde') await push.send(job)
   t.ok((await callsInATurn(() => pull.receive().then(() => compute(6)))) <= 2)
@@ -62,7 +62,8 @@ t.test('only a call that really waits makes the socket busy', async (t) => {
 
 t.test('a small buffer can be used again while its message waits', async (t) => {
   const open = socketsOf(t)
-  const [push, pull] = [open(zmq.Push, { sendHighWaterMark: 1 }), open(zmq.Pull)]
+  const push = open(zmq.Push, { sendHighWaterMark: 1 })
+  const pull = open(zmq.Pull)
   push.connect('inproc://a')
   const buffer = Buffer.from('1')
   await push.send(buffer)
@@ -75,7 +76,8 @@ t.test('a small buffer can be used again while its message waits', async (t) => 
 
 t.test('a call out of turn waits, and fails with EFSM only at its timeout', async (t) => {
   const open = socketsOf(t)
-  const [request, reply] = [open(zmq.Request), open(zmq.Reply, { sendTimeout: 1 })]
+  const request = open(zmq.Request)
+  const reply = open(zmq.Reply, { sendTimeout: 1 })
   await join('inproc://a', reply, request)
   await t.rejects(reply.send('early'), { code: 'EFSM' })
   await request.send('first')
@@ -95,7 +97,8 @@ t.test('for await ends when the socket is closed', async (t) => {
 
 t.test('bindSync() knows the port or the failure at once', async (t) => {
   const open = socketsOf(t)
-  const [pull, push] = [open(zmq.Pull), open(zmq.Push)]
+  const pull = open(zmq.Pull)
+  const push = open(zmq.Push)
   pull.bindSync(ANY_PORT)
   const address = pull.lastEndpoint!
   t.match(address, /^tcp:\/\/127\.0\.0\.1:[1-9]\d+$/)
@@ -144,7 +147,9 @@ t.test('an abstract name of ipc is that of libzmq, or refused', NEEDS_PROC, asyn
 
 t.test('an ipc server removes only its own file', { skip: !zmq.capability.ipc }, async (t) => {
   const open = socketsOf(t)
-  const [first, second, push] = [open(zmq.Pull), open(zmq.Pull), open(zmq.Push)]
+  const first = open(zmq.Pull)
+  const second = open(zmq.Pull)
+  const push = open(zmq.Push)
   await first.bind('ipc://*')
   await second.bind(first.lastEndpoint!)
   first.close()
@@ -170,7 +175,8 @@ t.test('options are honoured, ignored or refused, and never misspelt', async (t)
 
 t.test('events tell the life of a connection, and end with the socket', async (t) => {
   const open = socketsOf(t)
-  const [pull, push] = [open(zmq.Pull), open(zmq.Push)]
+  const pull = open(zmq.Pull)
+  const push = open(zmq.Push)
   const { events } = pull
   await join(ANY_PORT, pull, push)
   const types: string[] = []

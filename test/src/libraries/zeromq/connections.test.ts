@@ -59,7 +59,8 @@ t.test('the first 16 messages of a turn leave at once, until a turn has more', a
 
 t.test('a message that arrived while we were busy beats receiveTimeout', async (t) => {
   const open = socketsOf(t)
-  const [push, pull] = [open(zmq.Push), open(zmq.Pull)]
+  const push = open(zmq.Push)
+  const pull = open(zmq.Pull)
   await join(ANY_PORT, pull, push)
   await push.send('first')
   await read(pull)
@@ -118,7 +119,8 @@ t.test('a message above maxMessageSize is refused when it is announced', async (
 
 t.test('without a limit, a message may have many frames, but not 2 GiB', async (t) => {
   const open = socketsOf(t)
-  const [push, pull] = [open(zmq.Push), open(zmq.Pull)]
+  const push = open(zmq.Push)
+  const pull = open(zmq.Pull)
   const dropped = eventOf(pull, 'disconnect')
   await join(ANY_PORT, pull, push)
   await push.send(Array(1_100).fill(Buffer.alloc(4_097)))
@@ -130,7 +132,8 @@ t.test('without a limit, a message may have many frames, but not 2 GiB', async (
 
 t.test('messages wait for a late peer, unless immediate is set', async (t) => {
   const open = socketsOf(t)
-  const [first, second] = [open(zmq.Pull), open(zmq.Pull)]
+  const first = open(zmq.Pull)
+  const second = open(zmq.Pull)
   const push = open(zmq.Push, { reconnectInterval: 1, reconnectMaxInterval: 4 })
   const immediate = open(zmq.Push, { immediate: true })
   await join(ANY_PORT, first, push, immediate)
@@ -149,7 +152,8 @@ t.test('messages wait for a late peer, unless immediate is set', async (t) => {
 for (const address of [ANY_PORT, 'inproc://a']) {
   t.test(`unbind() keeps the messages that have arrived at ${address}`, async (t) => {
     const open = socketsOf(t)
-    const [push, pull] = [open(zmq.Push), open(zmq.Pull)]
+    const push = open(zmq.Push)
+    const pull = open(zmq.Pull)
     await join(address, pull, push)
     await push.send('a')
     while (!pull.readable) await setImmediate()
@@ -160,7 +164,8 @@ for (const address of [ANY_PORT, 'inproc://a']) {
 
 t.test('with conflate, receive() first reads what waits in the system', async (t) => {
   const open = socketsOf(t)
-  const [push, pull] = [open(zmq.Push), open(zmq.Pull, { conflate: true })]
+  const push = open(zmq.Push)
+  const pull = open(zmq.Pull, { conflate: true })
   await join(ANY_PORT, pull, push)
   await push.send('first')
   await pull.receive()
@@ -217,7 +222,8 @@ for (const address of [ANY_PORT, ...(zmq.capability.ipc ? ['ipc://*'] : [])]) {
 
 t.test('empty frames count against maxMessageSize', async (t) => {
   const open = socketsOf(t)
-  const [push, pull] = [open(zmq.Push), open(zmq.Pull, { maxMessageSize: 16_000 })]
+  const push = open(zmq.Push)
+  const pull = open(zmq.Pull, { maxMessageSize: 16_000 })
   const dropped = eventOf(pull, 'disconnect')
   await join(ANY_PORT, pull, push)
   for (const count of [1_000, 1_001]) await push.send(Array(count).fill(''))

@@ -26,7 +26,8 @@ function network(t) {
 
   /** Binds a Pull. Its messages collect in `got`. */
   const worker = async ({ context }, address = 'lyre://jobs') => {
-    const [socket, got] = [new Pull({ context }), []]
+    const socket = new Pull({ context })
+    const got = []
     await until(socket.bind(address))
     void (async () => {
       for await (const [job] of socket) got.push(String(job))
@@ -55,7 +56,8 @@ const problemsOf = (lyre) => lyre.problems().map(({ code, text }) => `${code}: $
 
 t.test('a name reaches all sockets that bind it, also later ones and own ones', async (t) => {
   const { node, worker, boss, deal } = network(t)
-  const [ada, bob] = [await node('ada'), await node('bob')]
+  const ada = await node('ada')
+  const bob = await node('bob')
   ada.on('value', ({ key }) => t.fail(`the program sees ${key}`))
   const first = await worker(bob)
   const push = boss(ada)
@@ -87,8 +89,10 @@ t.test(
   'a worker is found again after it has moved, and after its node has restarted',
   async (t) => {
     const { simulation, until, node, worker, boss, deal } = network(t)
-    const [ada, bob] = [await node('ada'), await node('bob')]
-    const [pull, push] = [await worker(bob), boss(ada)]
+    const ada = await node('ada')
+    const bob = await node('bob')
+    const pull = await worker(bob)
+    const push = boss(ada)
     await deal(push, 1)
     simulation.moveTo(bob)
     await simulation.run(60_000)
@@ -104,7 +108,8 @@ t.test(
 
 t.test('a socket that is announced again, or twice, has one connection', async (t) => {
   const { simulation, until, node } = network(t)
-  const [ada, bob] = [await node('ada'), await node('bob')]
+  const ada = await node('ada')
+  const bob = await node('bob')
   const twin = bob.createSibling({ name: 'twin' })
   const publisher = new Publisher({ context: bob.context })
   const subscriber = new Subscriber({ context: ada.context })
@@ -127,7 +132,8 @@ t.test('a socket that is announced again, or twice, has one connection', async (
 
 /** A worker without heartbeats, as a Python program is that `lyre set` announces. */
 async function foreignWorker({ until, node, boss }) {
-  const [ada, bob] = [await node('ada'), await node('bob')]
+  const ada = await node('ada')
+  const bob = await node('bob')
   const pull = new Pull({ context: bob.context, receiveHighWaterMark: 1 })
   await until(pull.bind('tcp://*:5556'))
   bob.set('lyre/zeromq/jobs', { port: 5556 })
@@ -157,8 +163,11 @@ t.test('a busy worker without heartbeats loses no job', async (t) => {
 
 t.test('a worker without power gets no jobs once it has expired', async (t) => {
   const { simulation, node, worker, boss, deal } = network(t)
-  const [ada, bob] = [await node('ada'), await node('bob')]
-  const [pull, push] = [await worker(ada), boss(ada), await worker(bob)]
+  const ada = await node('ada')
+  const bob = await node('bob')
+  const pull = await worker(ada)
+  const push = boss(ada)
+  await worker(bob)
   await simulation.run(3_000)
   simulation.crash(bob)
   await simulation.run(ada.timeouts.expiredTimeoutMs)
@@ -169,7 +178,8 @@ t.test('a worker without power gets no jobs once it has expired', async (t) => {
 t.test('an outsider cannot reach a sealed name, also if it knows the port', async (t) => {
   const { simulation, node, worker, boss, deal } = network(t)
   const networkKey = await simulation.createNetworkKey()
-  const [ada, bob] = [await node('ada', { networkKey }), await node('bob', { networkKey })]
+  const ada = await node('ada', { networkKey })
+  const bob = await node('bob', { networkKey })
   const pull = await worker(bob, 'lyre://jobs:5556')
   await deal(boss(await node('eve'), bob.endpoint.replace(/\d+$/, '5556')), 5)
   await deal(boss(ada), 1)
@@ -180,7 +190,8 @@ t.test('an outsider cannot reach a sealed name, also if it knows the port', asyn
 
 t.test('a wait for a name is reported with its cause, until that is gone', async (t) => {
   const { simulation, until, node, worker, boss } = network(t)
-  const [ada, bob] = [await node('ada'), await node('bob')]
+  const ada = await node('ada')
+  const bob = await node('bob')
   const push = boss(ada)
   await simulation.run(11_000)
   t.match(problemsOf(ada), [/^socket-unbound: .*lyre:\/\/jobs, but no socket/])

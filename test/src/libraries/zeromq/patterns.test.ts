@@ -8,7 +8,8 @@ import { catchWarnings } from '../../../support/warnings.ts'
 for (const address of [ANY_PORT, 'inproc://a', ...(zmq.capability.ipc ? ['ipc://*'] : [])]) {
   t.test(`requests pass a proxy over ${address}`, async (t) => {
     const open = socketsOf(t)
-    const [request, reply] = [open(zmq.Request), open(zmq.Reply)]
+    const request = open(zmq.Request)
+    const reply = open(zmq.Reply)
     const proxy = new zmq.Proxy(open(zmq.Router), open(zmq.Dealer))
     await join(address, proxy.frontEnd, request)
     await join(address.replace('//a', '//b'), proxy.backEnd, reply)
@@ -40,7 +41,8 @@ for (const address of [ANY_PORT, 'inproc://a', ...(zmq.capability.ipc ? ['ipc://
 
   t.test(`an XPUB learns topics, and cancels them for a peer that left ${address}`, async (t) => {
     const open = socketsOf(t)
-    const [publisher, subscriber] = [open(zmq.XPublisher), open(zmq.Subscriber)]
+    const publisher = open(zmq.XPublisher)
+    const subscriber = open(zmq.Subscriber)
     const topic = 'a'.repeat(16_374)
     subscriber.subscribe(topic)
     await join(address, publisher, subscriber)
@@ -54,7 +56,8 @@ for (const address of [ANY_PORT, 'inproc://a', ...(zmq.capability.ipc ? ['ipc://
 
   t.test(`a SUB sends its topics to the next publisher at ${address}`, async (t) => {
     const open = socketsOf(t)
-    const [first, second] = [open(zmq.XPublisher), open(zmq.XPublisher)]
+    const first = open(zmq.XPublisher)
+    const second = open(zmq.XPublisher)
     const subscriber = open(zmq.Subscriber, { reconnectInterval: 1 })
     await join(address, first, subscriber)
     subscriber.subscribe('a')
@@ -66,7 +69,8 @@ for (const address of [ANY_PORT, 'inproc://a', ...(zmq.capability.ipc ? ['ipc://
 
   t.test(`each frame from ${address} has its own ArrayBuffer`, async (t) => {
     const open = socketsOf(t)
-    const [push, pull] = [open(zmq.Push), open(zmq.Pull)]
+    const push = open(zmq.Push)
+    const pull = open(zmq.Pull)
     await join(address, pull, push)
     const sizes = [0, 8, 100, 200, 2_000, 200_000]
     await push.send(sizes.map((size) => 'x'.repeat(size)))
@@ -83,7 +87,8 @@ t.test(
   'inproc shares large frames, and its peer may bind after the sender has closed',
   async (t) => {
     const open = socketsOf(t)
-    const [push, pull] = [open(zmq.Push, { linger: -1 }), open(zmq.Pull)]
+    const push = open(zmq.Push, { linger: -1 })
+    const pull = open(zmq.Pull)
     const large = Buffer.alloc(1_000)
     push.connect('inproc://late')
     await push.send(large)
@@ -97,7 +102,8 @@ t.test('a ROUTER with handover talks to the newer peer with an id', async (t) =>
   const open = socketsOf(t)
   const router = open(zmq.Router, { handover: true })
   const options = { routingId: 'bob', probeRouter: true, reconnectInterval: -1 }
-  const [older, newer] = [open(zmq.Dealer, options), open(zmq.Dealer, options)]
+  const older = open(zmq.Dealer, options)
+  const newer = open(zmq.Dealer, options)
   const dismissed = eventOf(older, 'disconnect')
   await join(ANY_PORT, router, older)
   t.equal(await read(router), 'bob|')
@@ -123,7 +129,8 @@ t.test('a STREAM talks plain TCP, and closes after its last bytes', async (t) =>
 t.test('a proxy drops the topics that its front end cannot pass on', async (t) => {
   const open = socketsOf(t)
   const proxy = new zmq.Proxy(open(zmq.Pull), open(zmq.XPublisher))
-  const [push, subscriber] = [open(zmq.Push), open(zmq.Subscriber)]
+  const push = open(zmq.Push)
+  const subscriber = open(zmq.Subscriber)
   await join('inproc://in', proxy.frontEnd, push)
   await join('inproc://out', proxy.backEnd, subscriber)
   const running = proxy.run()
@@ -137,11 +144,14 @@ t.test('a proxy drops the topics that its front end cannot pass on', async (t) =
 t.test('the second peer of a PAIR keeps its messages until the first has gone', async (t) => {
   const warnings = catchWarnings(t)
   const open = socketsOf(t)
-  const [bound, first, second] = [open(zmq.Pair), open(zmq.Pair), open(zmq.Pair)]
+  const bound = open(zmq.Pair)
+  const first = open(zmq.Pair)
+  const second = open(zmq.Pair)
   await join(ANY_PORT, bound, first)
   await first.send('a')
   await bound.receive()
-  const [refused, next] = [eventOf(second, 'disconnect'), read(bound)]
+  const refused = eventOf(second, 'disconnect')
+  const next = read(bound)
   second.connect(bound.lastEndpoint!)
   await second.send('b')
   await refused

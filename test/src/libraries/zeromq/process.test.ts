@@ -47,7 +47,9 @@ t.test('sockets load no node and no ciphers, and a node loads no sockets', async
 
 t.test('a program lives while a call waits, and not for sockets or linger 0', async (t) => {
   const program = `const { Pull, Push } = require('lyre/zeromq')
-    const [pull, push, lost] = [new Pull({ receiveTimeout: 20 }), new Push(), new Push({ linger: 0 })]
+    const pull = new Pull({ receiveTimeout: 20 })
+    const push = new Push()
+    const lost = new Push({ linger: 0 })
     pull.bindSync('${ANY_PORT}')
     push.connect(pull.lastEndpoint)
     lost.connect('inproc://nobody')
@@ -78,7 +80,8 @@ for (const [ending, when] of [
 
 t.test('a program waits for a peer that takes nothing only within linger', async (t) => {
   const program = `const { Push, Stream } = require('lyre/zeromq')
-    const [mute, push] = [new Stream(), new Push({ linger: 30 })]
+    const mute = new Stream()
+    const push = new Push({ linger: 30 })
     mute.bindSync('${ANY_PORT}')
     push.connect(mute.lastEndpoint)
     push.send('a')
@@ -111,7 +114,8 @@ for (const ending of ['', 'push.close()']) {
 
 t.test('an open socket still works if the program goes on after its linger', async (t) => {
   const program = `const { Pull, Push } = require('lyre/zeromq')
-    const [pull, push] = [new Pull(), new Push({ linger: 1, reconnectInterval: 1 })]
+    const pull = new Pull()
+    const push = new Push({ linger: 1, reconnectInterval: 1 })
     pull.bindSync('${ANY_PORT}')
     const address = pull.lastEndpoint
     pull.unbindSync(address)
@@ -141,7 +145,8 @@ t.test('process.exit() after close() is silent if everything was sent', async (t
   const { stderr } = await run(
     t,
     `const { Pull, Push } = require('lyre/zeromq')
-    const [pull, push] = [new Pull(), new Push()]
+    const pull = new Pull()
+    const push = new Push()
     pull.bind('tcp://127.0.0.1:*').then(async () => {
       push.connect(pull.lastEndpoint)
       await Promise.all([push.send('a'), pull.receive()])

@@ -3,7 +3,8 @@ import { encodeZ85 } from '../../../../protocol/security/certificate.ts'
 import * as zmq from '../../../../src/libraries/zeromq/index.ts'
 import { ANY_PORT, eventOf, join, read, socketsOf } from '../../../support/sockets.ts'
 
-const [SERVER, CLIENT] = [zmq.curveKeyPair(), zmq.curveKeyPair()]
+const SERVER = zmq.curveKeyPair()
+const CLIENT = zmq.curveKeyPair()
 const SIDES = {
   NULL: [{}, {}],
   PLAIN: [{ plainServer: true }, { plainUsername: 'bob', plainPassword: 'pw' }],

@@ -43,7 +43,8 @@ async function run(t: Test, program: string): Promise<string> {
 }
 
 t.test('requests wait in a queue for their turn, also if the replies come later', async (t) => {
-  const [rep, req] = [open(t, 'rep'), open(t, 'req')]
+  const rep = open(t, 'rep')
+  const req = open(t, 'req')
   rep.on('message', (frame) => setImmediate(() => rep.send(['got', frame])))
   req.send('a').send(2).send(Buffer.from('c'))
   join(rep, req, ANY_PORT)
@@ -51,7 +52,8 @@ t.test('requests wait in a queue for their turn, also if the replies come later'
 })
 
 t.test('frames with ZMQ_SNDMORE form one message, and callbacks come later', async (t) => {
-  const [pull, push] = [open(t, 'pull'), open(t, 'push')]
+  const pull = open(t, 'pull')
+  const push = open(t, 'push')
   join(pull, push)
   const calls: string[] = []
   const reused = Buffer.from('a')
@@ -63,7 +65,8 @@ t.test('frames with ZMQ_SNDMORE form one message, and callbacks come later', asy
 })
 
 t.test('messages beyond the high-water marks wait, and keep their order', async (t) => {
-  const [pull, push] = [open(t, 'pull'), open(t, 'push')]
+  const pull = open(t, 'pull')
+  const push = open(t, 'push')
   join(pull, push)
   const sent = Array.from({ length: 5_000 }, (_, index) => String(index))
   for (const text of sent) push.send(text)
@@ -71,7 +74,8 @@ t.test('messages beyond the high-water marks wait, and keep their order', async 
 })
 
 t.test('a paused socket emits nothing, and read() takes its messages', async (t) => {
-  const [pull, push] = [open(t, 'pull'), open(t, 'push')]
+  const pull = open(t, 'pull')
+  const push = open(t, 'push')
   join(pull, push)
   pull.pause()
   const emitted = collect(pull, 1)
@@ -85,7 +89,8 @@ t.test('a paused socket emits nothing, and read() takes its messages', async (t)
 })
 
 t.test('a listener that throws causes an error event, and later messages arrive', async (t) => {
-  const [pull, push] = [open(t, 'pull'), open(t, 'push')]
+  const pull = open(t, 'pull')
+  const push = open(t, 'push')
   join(pull, push)
   const messages = collect(pull, 2)
   pull.once('message', () => JSON.parse('{'))
@@ -118,7 +123,8 @@ t.test('a loop that awaits the callback of send() lets the event loop turn', asy
 })
 
 t.test('close() lets the messages beyond the high-water marks linger', async (t) => {
-  const [push, pull] = [open(t, 'push', { hwm: 1, linger: -1 }), open(t, 'pull')]
+  const push = open(t, 'push', { hwm: 1, linger: -1 })
+  const pull = open(t, 'pull')
   join(pull, push, ANY_PORT)
   push.send('a').send('b').send('c').close()
   t.same(await collect(pull, 3), ['a', 'b', 'c'])
@@ -146,7 +152,8 @@ t.test('options have numbers and names', async (t) => {
 })
 
 t.test('sockets with keys of curveKeypair() talk, and a monitor reports that', async (t) => {
-  const [server, client] = [zmq.curveKeypair(), zmq.curveKeypair()]
+  const server = zmq.curveKeypair()
+  const client = zmq.curveKeypair()
   const pull = open(t, 'pull', { curve_server: 1, curve_secretkey: server.secret }).monitor()
   const push = open(t, 'push', { curve_serverkey: server.public, curve_secretkey: client.secret })
   const events = Promise.all(['listen', 'accept', 'disconnect'].map((name) => once(pull, name)))
@@ -170,7 +177,8 @@ t.test('a program inherits from Socket with call(), and with a class', async (t)
   }
   inherits(Old, zmq.Socket)
   class Modern extends zmq.Socket {}
-  const [old, modern] = [Reflect.construct(Old, []) as zmq.Socket, new Modern('pair')]
+  const old = Reflect.construct(Old, []) as zmq.Socket
+  const modern = new Modern('pair')
   t.teardown(() => void [old.close(), modern.close()])
   join(old, modern)
   modern.send('a')
@@ -178,8 +186,12 @@ t.test('a program inherits from Socket with call(), and with a class', async (t)
 })
 
 t.test('a proxy passes subscriptions one way, and messages the other way', async (t) => {
-  const [sub, xpub, xsub, pub] = [open(t, 'sub'), open(t, 'xpub'), open(t, 'xsub'), open(t, 'xpub')]
-  const [captured, capture] = [open(t, 'pull'), open(t, 'push')]
+  const sub = open(t, 'sub')
+  const xpub = open(t, 'xpub')
+  const xsub = open(t, 'xsub')
+  const pub = open(t, 'xpub')
+  const captured = open(t, 'pull')
+  const capture = open(t, 'push')
   join(xpub, sub)
   join(xsub, pub)
   join(captured, capture)

@@ -173,7 +173,8 @@ t.test('a malformed frame ends only its own connection (W10)', async (t) => {
 t.test('a value of a thousand bytes is not passed on (W9)', async (t) => {
   const world = new World()
   const hub = await hubOf(world)
-  const [one, other] = [clientOf(world), clientOf(world)]
+  const one = clientOf(world)
+  const other = clientOf(world)
   await world.settle()
   for (const raw of [one, other]) say(raw, { type: 'hello' })
   await world.settle()

@@ -42,7 +42,8 @@ class Tested {
 
 t.test('two nodes find each other, and the goodbye is reported', async (t) => {
   const world = new World()
-  const [alice, bob] = [new Tested(world), new Tested(world, { uuid: BOB })]
+  const alice = new Tested(world)
+  const bob = new Tested(world, { uuid: BOB })
   t.equal(alice.discovery.pollTimeout(), Number.POSITIVE_INFINITY)
 
   await alice.discovery.start(whereabouts(world, 1_001))
@@ -73,7 +74,8 @@ t.test('two nodes find each other, and the goodbye is reported', async (t) => {
 
 t.test('a node that restarts at another port is found there', async (t) => {
   const world = new World()
-  const [alice, bob] = [new Tested(world), new Tested(world, { uuid: BOB })]
+  const alice = new Tested(world)
+  const bob = new Tested(world, { uuid: BOB })
   await alice.discovery.start(whereabouts(world, 1_001))
   for (const port of [1_002, 1_003]) {
     await bob.discovery.start(whereabouts(world, port))
@@ -87,7 +89,8 @@ t.test('a node that restarts at another port is found there', async (t) => {
 
 t.test('nodes with different beacon ports do not find each other', async (t) => {
   const world = new World()
-  const [alice, bob] = [new Tested(world), new Tested(world, { uuid: BOB, network: 5671 })]
+  const alice = new Tested(world)
+  const bob = new Tested(world, { uuid: BOB, network: 5671 })
   await Promise.all([
     alice.discovery.start(whereabouts(world, 1_001)),
     bob.discovery.start(whereabouts(world, 1_002)),
@@ -99,7 +102,8 @@ t.test('nodes with different beacon ports do not find each other', async (t) => 
 
 t.test('a node that vanishes is asked for, and forgotten after its TTL', async (t) => {
   const world = new World()
-  const [alice, bob] = [new Tested(world), new Tested(world, { uuid: BOB })]
+  const alice = new Tested(world)
+  const bob = new Tested(world, { uuid: BOB })
   await alice.discovery.start(whereabouts(world, 1_001))
   await bob.discovery.start(whereabouts(world, 1_002))
   await world.advance(300_000)
@@ -117,7 +121,8 @@ t.test('a node that vanishes is asked for, and forgotten after its TTL', async (
 
 t.test('a peer whose connection broke is found at its new endpoint', async (t) => {
   const world = new World()
-  const [alice, bob] = [new Tested(world), new Tested(world, { uuid: BOB })]
+  const alice = new Tested(world)
+  const bob = new Tested(world, { uuid: BOB })
   alice.discovery.handleExit({ uuid: BOB, cause: 'link' }, world.now)
   await alice.discovery.start(whereabouts(world, 1_001))
   await bob.discovery.start(whereabouts(world, 1_002))

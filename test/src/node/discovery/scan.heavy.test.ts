@@ -32,7 +32,8 @@ const findingOf = (lyre, code) => findingsOf(lyre.diagnostics()).find((one) => o
 
 t.test('without the option, nothing is scanned, and a finding suggests it', async (t) => {
   const { simulation, unicasts, start } = createNetwork(t)
-  const [ada, wide] = [await start({}), await start({}, { subnet: 'wide' })]
+  const ada = await start({})
+  const wide = await start({}, { subnet: 'wide' })
   await start({})
   await simulation.run(20_000)
   t.same([unicasts, ada.peers(), ada.diagnostics().scan], [[], [], null])
@@ -58,7 +59,8 @@ t.test('a scan finds a node that does not scan, and they stay peers', async (t) 
 
 t.test('a peer that restarts is found long before the next round', async (t) => {
   const { simulation, start } = createNetwork(t)
-  const [bob, ada] = [await start({ name: 'bob' }), await start({ scan: true })]
+  const bob = await start({ name: 'bob' })
+  const ada = await start({ scan: true })
   await simulation.run(13_000)
   await simulation.runUntil(bob.stop())
   await simulation.restart(bob).start()
@@ -149,7 +151,8 @@ t.test('nodes that start together share the pace, and all meet', async (t) => {
 
 t.test('a simulated subnet has no more addresses than its size', async (t) => {
   const { simulation, start } = createNetwork(t, 30)
-  const [ada] = [await start({}), await start({})]
+  const ada = await start({})
+  await start({})
   t.throws(() => simulation.createLyre(), /the subnet lan has no free address/)
   t.throws(() => simulation.moveTo(ada, '10.0.0.9'), /on no subnet; there are 10.0.0.0.30/)
   t.throws(() => simulation.createSubnet('lan', { bits: 24 }), /exists already/)

@@ -466,7 +466,8 @@ function observed(world: World, options: Partial<EventLoggerOptions> = {}) {
       addresses: () => ['127.0.0.1'],
     },
   )
-  const [uuid, endpoint] = ['2'.repeat(32), 'tcp://127.0.0.1:2']
+  const uuid = '2'.repeat(32)
+  const endpoint = 'tcp://127.0.0.1:2'
   const headers = { 'X-ZRELOG': AT }
   const peer: Peer = { uuid, name: 'alice', endpoint, headers, groups: [], state: 'entered' }
   return { logger, peer, enter: () => logger.handlePeer({ type: 'enter', peer }) }

@@ -414,7 +414,8 @@ t.test(
 
 t.test('a watch gets the logs of its own node and of peers, until it is closed', async (t) => {
   const { simulation, start } = create(t)
-  const [pi, own] = [await start(), await start({ name: 'own' })]
+  const pi = await start()
+  const own = await start({ name: 'own' })
   await simulation.run(3_000)
   for (const lyre of [pi, own]) lyre.log('warning', lyre.name)
   const texts = []

@@ -128,7 +128,8 @@ t.test('a restarted collector reports the records that it missed', async (t) => 
 t.test('only a connection that breaks the protocol is closed', async (t) => {
   const world = new World()
   const { receiver, lines } = await receiverOf(world, { connectionsMax: 2 })
-  const [good, bad] = [nodeAt(world), nodeAt(world)]
+  const good = nodeAt(world)
+  const bad = nodeAt(world)
   await world.settle()
 
   bad.send(new Uint8Array(40_000))
@@ -220,7 +221,9 @@ class Old extends Raw {
 t.test('a node that vanished is asked, then closed (log.md 6.10)', async (t) => {
   const world = new World()
   const { receiver, lines } = await receiverOf(world)
-  const [quiet, dead, old] = [nodeAt(world), nodeAt(world), new Old('PUB')]
+  const quiet = nodeAt(world)
+  const dead = nodeAt(world)
+  const old = new Old('PUB')
   old.stream = world.host().streams.connect({ address: '127.0.0.1', port: PORT }, old)
   await world.settle()
   t.equal(receiver.diagnostics().connections, 3)

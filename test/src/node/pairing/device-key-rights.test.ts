@@ -14,7 +14,8 @@ t.test(
     const folder = t.testdir()
     const umask = process.umask(0o077)
     t.teardown(() => void process.umask(umask))
-    const [laptop, pi] = [`${folder}/laptop.key`, `${folder}/pi.key`]
+    const laptop = `${folder}/laptop.key`
+    const pi = `${folder}/pi.key`
     const key = await createNetworkKey()
     for (const path of [laptop, pi]) {
       saveNetworkKey(path, key)

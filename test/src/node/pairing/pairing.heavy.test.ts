@@ -97,7 +97,8 @@ t.test('only a newcomer that has the former key of a rotation keeps it', async (
 
 t.test('where several machines are pairing, one has to be named', async (t) => {
   const network = await place()
-  const [one, other] = [await open(t, network), await open(t, network)]
+  const one = await open(t, network)
+  const other = await open(t, network)
   const names = [one.name, other.name].sort()
   const several = await failureOf(pairWith(one.code, network))
   t.match(several, { reason: 'several', message: 'choose one with the option from' })
@@ -171,7 +172,8 @@ t.test('foreign nodes on the port do not disturb a pairing', async (t) => {
 })
 
 t.test('machines that get no beacons of each other pair by a seed', async (t) => {
-  const [{ beaconPort: mailboxPort, ...network }, other] = [await place(), await place()]
+  const { beaconPort: mailboxPort, ...network } = await place()
+  const other = await place()
   const pairing = await open(t, { ...network, beaconPort: other.beaconPort, mailboxPort })
   const seeds = `tcp://127.0.0.1:${mailboxPort}`
   t.ok(await pairWith(pairing.code, { ...(await place()), seeds }))

@@ -30,10 +30,8 @@ async function talk(t: Test): Promise<{ readonly ada: Lyre; readonly bob: Lyre }
   const simulation = new Simulation({ seed: 3 })
   t.teardown(() => simulation.stop())
   // The name has characters that must be escaped.
-  const [ada, bob] = [
-    simulation.createLyre({ name: 'ada' }),
-    simulation.createLyre({ name: 'b"o\\b\n' }),
-  ]
+  const ada = simulation.createLyre({ name: 'ada' })
+  const bob = simulation.createLyre({ name: 'b"o\\b\n' })
   ada.metrics()
   await Promise.all([ada.start(), bob.start()])
   await simulation.run(10_000)
@@ -104,10 +102,8 @@ t.test('an OpenMetrics registry gets its own names for counters', async (t) => {
 t.test('nodes share a registry by their labels, and can be removed', async (t) => {
   const { ada, bob } = await talk(t)
   const registry = new Registry()
-  const [endAda, endBob] = [
-    registerMetrics(ada, registry, { labels: { node: 'ada' } }),
-    registerMetrics(bob, registry, { labels: { node: 'bob' } }),
-  ]
+  const endAda = registerMetrics(ada, registry, { labels: { node: 'ada' } })
+  const endBob = registerMetrics(bob, registry, { labels: { node: 'bob' } })
   t.throws(() => registerMetrics(ada, registry), UsageError)
   const other = new Simulation({ seed: 1 }).createLyre()
   const same = { message: /another node in this registry has the same labels/ }

@@ -439,7 +439,8 @@ t.test('a lonely node warns once, and again after it had a peer', async (t) => {
 
 t.test('a warning after the last peer vanished names that as a cause', async (t) => {
   await using simulation = new Simulation({ seed: 1 })
-  const [ada, bob] = [simulation.createLyre(), simulation.createLyre()]
+  const ada = simulation.createLyre()
+  const bob = simulation.createLyre()
   const warnings: WarningEvent[] = []
   ada.on('warning', (warning) => warnings.push(warning))
   await Promise.all([ada.start(), bob.start()])
@@ -536,7 +537,8 @@ t.test('an unreadable list of interfaces has a finding with a remedy', (t) => {
 
 t.test('a lack of file descriptors is not blamed on a firewall', async (t) => {
   const unreachable = 'connect EMFILE 10.1.0.9:49152 - Local (undefined:undefined)'
-  const [bob, carol] = [peer({ state: 'discovered', unreachable }), peer({ state: 'entered' })]
+  const bob = peer({ state: 'discovered', unreachable })
+  const carol = peer({ state: 'entered' })
   const dave = peer({ state: 'greeted', unreachable: 'no HELLO came back' })
   const found = findingsOf(node({ beacon: beacons({ alive: 20 }), peers: [bob, carol, dave] }))
   const problems = found.filter(({ severity }) => severity === 'problem')

@@ -44,10 +44,8 @@ async function pair(
 ): Promise<{ readonly simulation: Simulation; readonly ada: Lyre; readonly bob: Lyre }> {
   const simulation = new Simulation({ seed: 7, ...options })
   t.teardown(() => simulation.stop())
-  const [ada, bob] = [
-    simulation.createLyre({ name: 'ada' }),
-    simulation.createLyre({ name: 'bob' }),
-  ]
+  const ada = simulation.createLyre({ name: 'ada' })
+  const bob = simulation.createLyre({ name: 'bob' })
   bob.join('CHAT')
   await Promise.all([ada.start(), bob.start()])
   await simulation.run(5_000)
@@ -66,7 +64,8 @@ for (const fidelity of ['wire', 'message'] as const) {
     ada.shout('CHAT', ['a', 'bc'])
     await simulation.run(1_000)
 
-    const [sent, received] = [ada.metrics(), bob.metrics()]
+    const sent = ada.metrics()
+    const received = bob.metrics()
     for (const [metrics, direction] of [
       [sent, 'out'],
       [received, 'in'],
@@ -223,7 +222,8 @@ t.test('a status covers the time since the last one, metrics cover all', async (
 
 t.test('a node that stood still measures the whole delay', async (t) => {
   const world = new World()
-  const [alice, bob] = [new Lyre({}, world.host()), new Lyre({}, world.host())]
+  const alice = new Lyre({}, world.host())
+  const bob = new Lyre({}, world.host())
   await Promise.all([alice.start(), bob.start()])
   await world.advance(3_000)
   const before = histogram(alice.metrics().lyre_event_loop_lag_seconds).sum

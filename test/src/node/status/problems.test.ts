@@ -70,7 +70,9 @@ t.test('a peer tells its status and each change, but only while it is asked', as
 
 t.test('two nodes can ask each other, and end that apart', async (t) => {
   const { simulation, ada, bob } = await pair(t)
-  const [watch, second, back] = [ada.watchStatus(), ada.watchStatus(), bob.watchStatus()]
+  const watch = ada.watchStatus()
+  const second = ada.watchStatus()
+  const back = bob.watchStatus()
   await simulation.run(1_000)
   for (const one of [second, back]) one.close()
   bob.report('late', 'still told')

@@ -11,7 +11,8 @@ import { World } from '../../../support/world.ts'
 function setUp(options: LyreOptions, members: Partial<Disk> = {}) {
   const world = new World()
   const host = world.host()
-  const [asked, warnings]: [string[], string[]] = [[], []]
+  const asked: string[] = []
+  const warnings: string[] = []
   const whyVolatile = async (path: string) => {
     asked.push(path)
     return path.includes('ram') ? `${path} is in memory` : undefined

@@ -103,7 +103,8 @@ t.test('a wire listener does not change a run', async (t) => {
   const plan = planRun({ seed: 11, nodes: 4, ms: 120_000, workload: 'book' })
   let count = 0
   const wire = () => void count++
-  const [seen, unseen] = [await run(plan, { wire }), await run(plan)]
+  const seen = await run(plan, { wire })
+  const unseen = await run(plan)
   t.ok(count > 100)
   t.equal(seen.digest, unseen.digest)
   t.equal(seen.steps, unseen.steps)

@@ -161,7 +161,8 @@ async function pair(
   readonly bob: Tested
   readonly mailbox: WatchedStream
 }> {
-  const [alice, bob] = [new Tested(world, ALICE, options), new Tested(world, BOB, options)]
+  const alice = new Tested(world, ALICE, options)
+  const bob = new Tested(world, BOB, options)
   const port = await alice.mesh.listen(ADDRESS, ANY)
   bob.mesh.dial(1, `tcp://${ADDRESS}:${port}`)
   await world.settle()
@@ -779,7 +780,8 @@ t.test('stop() lingers for the given time, and abort() ends that', async (t) => 
 
 t.test('stop() does not wait for a dial', async (t) => {
   const world = new World()
-  const [alice, bob] = [new Tested(world, ALICE), new Tested(world, BOB)]
+  const alice = new Tested(world, ALICE)
+  const bob = new Tested(world, BOB)
   const port = await alice.mesh.listen(ADDRESS, ANY)
   bob.mesh.dial(1, `tcp://${ADDRESS}:${port}`)
   const stopping = bob.mesh.stop(1_000)

@@ -72,7 +72,8 @@ async function connected() {
   const owner = new Owner(world)
   owner.lines.keep(AT)
   await world.settle()
-  const [raw, stream] = [raws[0] as Raw, world.streams[0] as WatchedStream]
+  const raw = raws[0] as Raw
+  const stream = world.streams[0] as WatchedStream
   return { world, owner, raw, raws, stream, lines: owner.lines }
 }
 

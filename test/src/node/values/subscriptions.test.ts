@@ -54,7 +54,8 @@ t.test(
 t.test('subscriptions add up, and a key is wanted until the last one is withdrawn', async (t) => {
   const { simulation, nodes } = await startNodes(t, {}, { want: 'door' })
   const [ada, bob] = nodes
-  const [heard, messages] = [listen(bob), tap(bob)]
+  const heard = listen(bob)
+  const messages = tap(bob)
   await simulation.run(2_000)
 
   // The owner takes part only after it has met the reader.
@@ -62,7 +63,8 @@ t.test('subscriptions add up, and a key is wanted until the last one is withdraw
   await simulation.run(500)
   t.same(heard.splice(0), ['door undefined -> 0'])
 
-  const [first, second] = [bob.want(['room/*', 'door']), bob.want('room/*')]
+  const first = bob.want(['room/*', 'door'])
+  const second = bob.want('room/*')
   await simulation.run(500)
   t.same(heard.splice(0), ['room/1 undefined -> 0', 'room/2 undefined -> 0'])
 

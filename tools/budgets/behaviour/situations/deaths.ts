@@ -10,7 +10,8 @@ export const DEATHS: Situations = {
     seedCount: 20,
     async play(field) {
       const { simulation } = field
-      const [nodes, victim] = [await field.startMany(6), await field.start({}, { machine: 'pi' })]
+      const nodes = await field.startMany(6)
+      const victim = await field.start({}, { machine: 'pi' })
       await field.settle()
       simulation.crash(victim, { by: 'kill' })
       const noticeMs = await field.notice(nodes, [victim])
@@ -25,7 +26,8 @@ export const DEATHS: Situations = {
     seedCount: 10,
     world: { wifi: 'n' },
     async play(field) {
-      const [nodes, victim] = [await field.startMany(8), await field.start()]
+      const nodes = await field.startMany(8)
+      const victim = await field.start()
       savePower(field, nodes)
       await field.settle()
       field.simulation.crash(victim)
@@ -39,11 +41,9 @@ export const DEATHS: Situations = {
   'hall-loses-power': {
     seedCount: 6,
     async play(field) {
-      const [desk, busy, hall] = [
-        await field.start(),
-        await field.start(),
-        await field.startMany(14),
-      ]
+      const desk = await field.start()
+      const busy = await field.start()
+      const hall = await field.startMany(14)
       await field.settle()
       for (const node of hall) field.simulation.crash(node)
       keepBusy(field, busy)
@@ -55,7 +55,8 @@ export const DEATHS: Situations = {
     seedCount: 10,
     world: { fidelity: 'wire' },
     async play(field) {
-      const [nodes, zyre] = [await field.startMany(4), await new Zyre(field).start()]
+      const nodes = await field.startMany(4)
+      const zyre = await new Zyre(field).start()
       await field.settle()
       field.simulation.cutPower(zyre.machine)
       const noticeMs = await field.notice(nodes, [zyre])
@@ -70,7 +71,8 @@ export const DEATHS: Situations = {
       const nodes = await field.startMany(5)
       await field.settle()
       const runCount = 5
-      let [meetMs, noticeMs] = [0, 0]
+      let meetMs = 0
+      let noticeMs = 0
       await runCron(field, { runCount }, async (job) => {
         meetMs += (await field.meet([job], nodes)) / runCount
         await field.simulation.run(2_000)

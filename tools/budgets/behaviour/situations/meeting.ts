@@ -19,7 +19,8 @@ export const MEETING: Situations = {
     seedCount: 20,
     world: { fidelity: 'wire' },
     async play(field) {
-      const [nodes, busy] = [await field.startMany(6), await field.start()]
+      const nodes = await field.startMany(6)
+      const busy = await field.start()
       await field.settle()
       keepBusy(field, busy)
       return arrive(field, await field.start(), nodes)

@@ -10,7 +10,8 @@ export const OUTAGES: Situations = {
     seedCount: 60,
     async play(field) {
       const { simulation } = field
-      const [nodes, laptop] = [await field.startMany(4), await field.start()]
+      const nodes = await field.startMany(4)
+      const laptop = await field.start()
       await field.settle()
       simulation.pause(laptop, { by: 'suspend' })
       await field.settle(120_000)
@@ -37,7 +38,8 @@ export const OUTAGES: Situations = {
     seedCount: 200,
     async play(field) {
       const { simulation } = field
-      const [one, other] = [await field.start(), await field.start()]
+      const one = await field.start()
+      const other = await field.start()
       await field.settle(11_000)
       const beganAt = simulation.now
       let heardCount = 0
@@ -87,7 +89,8 @@ export const OUTAGES: Situations = {
   'two-cannot-meet': {
     seedCount: 10,
     async play(field) {
-      const [pair, others] = [await field.startMany(2), await field.startMany(4)]
+      const pair = await field.startMany(2)
+      const others = await field.startMany(4)
       await field.settle()
       field.simulation.partition(pair.map((node) => [node]))
       const pace = { count: 150, intervalMs: 1_000 }

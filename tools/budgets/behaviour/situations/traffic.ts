@@ -51,7 +51,8 @@ export const TRAFFIC: Situations = {
     seedCount: 2,
     world: { wifi: 'n' },
     async play(field) {
-      const [logbook, pi] = [new Logbook(field), await field.start(LOGGING)]
+      const logbook = new Logbook(field)
+      const pi = await field.start(LOGGING)
       savePower(field, [pi])
       await logbook.startCollector()
       await field.settle()
@@ -97,7 +98,8 @@ export const TRAFFIC: Situations = {
     seedCount: 6,
     world: { wifi: 'n' },
     async play(field) {
-      const [logbook, nodes] = [new Logbook(field), await field.startMany(8, LOGGING)]
+      const logbook = new Logbook(field)
+      const nodes = await field.startMany(8, LOGGING)
       const write = () => logbook.write(nodes, { count: 100, intervalMs: 200 })
       savePower(field, nodes)
       await logbook.startCollector()

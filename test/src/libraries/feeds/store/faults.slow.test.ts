@@ -10,7 +10,8 @@ const OPTIONS = { bytesMax: 65_536 }
 
 /** Appends, keeps and saves at once, over many boots and kills, on a disk that fails at times. @returns what went wrong. */
 async function play(seed) {
-  const [pi, random] = [new Machine(seed), new Random(seed)]
+  const pi = new Machine(seed)
+  const random = new Random(seed)
   const faults = []
   const confirmed = { own: new Map(), copy: new Map(), state: 0 }
   let count = 0

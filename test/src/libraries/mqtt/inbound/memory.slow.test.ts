@@ -25,7 +25,8 @@ t.test('nothing remains of proxies that have left', async (t) => {
 
   const listenerCount = () => LibraryListeners.of(lyre)?.count
   await region.run(5_000)
-  const [listeners, filters] = [listenerCount(), broker.filters.length]
+  const listeners = listenerCount()
+  const filters = broker.filters.length
 
   for (let round = 0; round < 10; round++) {
     for (let index = 0; index < 5; index++)

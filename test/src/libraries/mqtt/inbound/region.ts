@@ -28,7 +28,8 @@ export class Region {
   /** A started node that reads values. `heard` has its shouts of CHAT as `sender text`, and `seen` who entered and exited. */
   async node(subnet: string, name: string, options = {}) {
     const lyre = this.simulation.createLyre({ name, want: '*', ...options }, { subnet })
-    const [heard, seen] = [[], []]
+    const heard = []
+    const seen = []
     lyre.join('CHAT')
     lyre.on('shout', ({ peer, content }) => heard.push(`${peer.name} ${text(content)}`))
     for (const type of ['enter', 'exit']) {

@@ -257,7 +257,8 @@ t.test('nodes beyond proxiesMax enter when there is room', async (t) => {
 
 t.test('sites on one network double nothing', async (t) => {
   const region = new Region(t)
-  const [ada, bob] = [await region.node('lan', 'ada'), await region.node('lan', 'bob')]
+  const ada = await region.node('lan', 'ada')
+  const bob = await region.node('lan', 'bob')
   const far = await region.node('far', 'far')
   await region.bridge('far', { sites: ['a', 'b'] })
   const first = await region.bridge('a', { subnet: 'lan', sites: ['b', 'far'] })
@@ -283,10 +284,8 @@ t.test('sites on one network double nothing', async (t) => {
 t.test('sealed sites with different keys are linked, and stay sealed', async (t) => {
   const region = new Region(t, { fidelity: 'wire' })
   const { simulation } = region
-  const [ours, theirs] = [
-    { networkKey: await simulation.createNetworkKey() },
-    { networkKey: await simulation.createNetworkKey() },
-  ]
+  const ours = { networkKey: await simulation.createNetworkKey() }
+  const theirs = { networkKey: await simulation.createNetworkKey() }
   const ada = await region.node('house', 'ada', ours)
   const eve = await region.node('house', 'eve')
   const stable = await region.node('barn', 'stable', theirs)

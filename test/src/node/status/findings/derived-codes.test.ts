@@ -13,12 +13,14 @@ import { findingsOf } from '../../../../../src/node/status/findings.ts'
 /** The evidence of a node, with reasons of many kinds. */
 async function evidenceOf(): Promise<Evidence> {
   await using simulation = new Simulation({ seed: 1 })
-  const [ada, bob] = [simulation.createLyre(), simulation.createLyre()]
+  const ada = simulation.createLyre()
+  const bob = simulation.createLyre()
   await Promise.all([ada.start(), bob.start()])
   await simulation.run(3_000)
 
   const { interface: choice, beacon, peers, ...more } = ada.diagnostics()
-  const [[chosen], [peer]] = [choice?.chosen ?? [], peers]
+  const [chosen] = choice?.chosen ?? []
+  const [peer] = peers
   if (choice === null || beacon === null || chosen === undefined || peer === undefined) {
     throw new Error('the node is not complete')
   }
