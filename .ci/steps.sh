@@ -91,7 +91,7 @@ plain() {
   if step "$@"; then echo 1 >>"$passed"; else fail 1 "${@:2}"; fi
 }
 
-# count NAME: the number after NAME in tap's closing line, '# { total: 9, pass: 7, fail: 1, skip: 1 }'.
+# count NAME: the number after NAME in tap's closing line, `# { total: 9, pass: 7, fail: 1, skip: 1 }`.
 count() {
   local number
   number=$(grep -E '^# \{ total: ' "$log" | tail -n 1 | grep -oE "\b$1: [0-9]+" | grep -oE '[0-9]+')

@@ -98,7 +98,7 @@ export function encodeMark(mark: ChannelMark): Uint8Array {
 /** Whether a channel can have this name: 1 to 200 bytes without control characters. */
 export function isChannelName(name: unknown): name is string {
   if (typeof name !== 'string' || name === '' || utf8(name).length > CHANNEL_BYTES_MAX) return false
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: these characters separate the parts of a mark.
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: they separate the parts of a mark.
   return !/[\u0000-\u001f]/.test(name)
 }
 

@@ -113,7 +113,7 @@ function report(node: WarnedNode | undefined, mistake: string): void {
   const reported = reportedOf.get(node ?? NO_NODE) ?? new RecentMap<string, true>(REPORTED_MAX)
   if (reported.has(text)) return
   reportedOf.set(node ?? NO_NODE, reported.set(text, true))
-  // biome-ignore lint/style/noRestrictedGlobals: programs that listen to no warning have to learn of their mistakes, too.
+  // biome-ignore lint/style/noRestrictedGlobals: a program may listen to no warning.
   const print = (): void => console.warn(`lyre: ${text}`)
   if (node === undefined) print()
   else {

@@ -183,7 +183,8 @@ function rulesOf({ path, text }: File): string[] {
 }
 
 function citationsOf(text: string): string[] {
-  const matches = text.matchAll(/\b([a-z-]+\.md) (\d+\.\d+(?:(?:,| and|, and) \d+\.\d+)*)/g)
+  const unwrapped = text.replaceAll(/\n *(?:\/\/|\*) +/g, ' ')
+  const matches = unwrapped.matchAll(/\b([a-z-]+\.md) (\d+\.\d+(?:(?:,| and|, and) \d+\.\d+)*)/g)
   return [...matches].flatMap(([, page, rules = '']) =>
     (rules.match(/\d+\.\d+/g) ?? []).map((rule) => `${page} ${rule}`),
   )

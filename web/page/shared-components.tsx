@@ -102,7 +102,7 @@ export function Scroller(props: {
   readonly children: ComponentChildren
 }): VNode {
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: Safari scrolls by keyboard only what has the focus.
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: keys scroll it in Safari.
     <section class={`scroll ${props.class ?? ''}`} aria-label={props.name} tabIndex={0}>
       {props.children}
     </section>

@@ -66,7 +66,7 @@ export function Call(props: {
         </p>
       )}
       {values.length > 0 && (
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: Safari scrolls by keyboard only what has the focus.
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: keys scroll it in Safari.
         <div class="result" tabIndex={0}>
           {values.map(({ text, note }, index) => (
             <div key={valueCount - index} class="shown">

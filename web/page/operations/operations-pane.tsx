@@ -103,7 +103,7 @@ export function OperationsPane(props: PaneProps): VNode {
             class={topic === operator.topic ? 'topic current' : 'topic'}
             aria-labelledby={`topic-${topic}`}
           >
-            {/* biome-ignore lint/a11y/noNoninteractiveTabindex: Safari scrolls by keyboard only what has the focus. */}
+            {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keys scroll it in Safari. */}
             <h2 id={`topic-${topic}`} tabIndex={0}>
               {TITLES[topic]}
             </h2>

@@ -7,9 +7,10 @@
 //   TO/.lyre-MARK/ID.original/app/...   the version as it was published
 //   TO/.lyre-MARK/ID.manifest
 //   TO/.lyre-MARK/ID.backups            the backup locations of what a rollback to ID restores
-//   TO/.lyre-MARK/data/app/...          the data of the application, to which each release folder has links
+//   TO/.lyre-MARK/data/app/...          the application's data, to which each release folder links
 //   TO/.lyre-MARK/aside/ID/app/...      backups of local files that were in the way or left over
-//   TO/.lyre-MARK/displaced.json        the backup locations of carried local files that shipped ones displaced
+//   TO/.lyre-MARK/displaced.json        the backup locations of carried local files that shipped
+//                                       ones displaced
 //   TO/.lyre-MARK/state.json
 //   TO/.lyre-MARK/state.copy
 

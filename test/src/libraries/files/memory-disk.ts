@@ -13,7 +13,7 @@ import { createStore, type FileStore } from '../../../../src/libraries/files/fil
 
 export interface MemoryDisk extends FileStore {}
 
-// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the constructor assigns the members of a store.
+// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the constructor assigns the members.
 export class MemoryDisk {
   readonly volume: Volume
   /** The calls of a user, who does not wait. */
